@@ -1,5 +1,5 @@
-// Reads lines "API_KEY VERSION HEX", each a response from its header on, and prints the JSON of each as the golden
-// vectors have it. A response that cannot be decoded gives a string with the reason.
+// Reads lines of the form "API_KEY VERSION HEX", where HEX is a response including its header, and prints each response
+// in the JSON format of the golden vectors. If a response cannot be decoded, prints the reason as a JSON string.
 #include <boost/json/serialize.hpp>
 #include <iostream>
 #include <string>
@@ -15,7 +15,8 @@ constexpr int16_t api_versions_key = 18;
 boost::json::value decode(int16_t api_key, int16_t version, const std::string& hex) {
   const MessageType* const type = find_message_type(MessageKind::response, api_key);
   if (type == nullptr) return "unknown API";
-  // The correlation id, and no tagged fields. ApiVersions has the old header in all versions (KIP-511).
+  // The header is the correlation id plus, in flexible versions, an empty tagged-fields section. ApiVersions always
+  // uses response header v0 (KIP-511).
   const size_t header_bytes = version >= type->first_flexible_version && api_key != api_versions_key ? 5 : 4;
   moldau::Bytes body;
   for (size_t at = 2 * header_bytes; at < hex.size(); at += 2)
@@ -23,7 +24,7 @@ boost::json::value decode(int16_t api_key, int16_t version, const std::string& h
   Reader reader(body);
   auto json = type->decode_to_json(reader, version);
   if (!json) return "malformed response";
-  if (reader.remaining() > 0) return "bytes follow the response";
+  if (reader.remaining() > 0) return "trailing bytes after the response";
   return *std::move(json);
 }
 

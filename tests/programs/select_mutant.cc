@@ -1,4 +1,4 @@
-// Linked into every test program, and never into moldau: switches on the mutant that MOLDAU_MUTANT names.
+// Linked into every test program, but never into moldau. Enables the mutant named by MOLDAU_MUTANT.
 #include <cstdlib>
 
 #include "base/mutant.h"

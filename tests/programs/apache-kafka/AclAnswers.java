@@ -20,8 +20,8 @@ import org.apache.kafka.server.authorizer.AuthorizableRequestContext;
 import org.apache.kafka.server.authorizer.AuthorizationResult;
 
 /**
- * Has Apache Kafka's authorizer decide random cases, and prints its answers: a digit for each set of ACLs, which has a
- * bit for each of four questions. src/security/acl_answers_test.cc draws the same cases, so both must change together.
+ * Runs Apache Kafka's StandardAuthorizer on random cases and prints its decisions: one hex digit per ACL set, with one
+ * bit for each of four requests. src/security/acl_answers_test.cc generates the same cases; keep both in sync.
  */
 public class AclAnswers {
     static final int SETS = 10_000;
@@ -33,9 +33,9 @@ public class AclAnswers {
     /** Knuth's linear congruential generator. */
     static long state;
 
-    static int draw(int below) {
+    static int draw(int bound) {
         state = state * 6364136223846793005L + 1442695040888963407L;
-        return (int) ((state >>> 33) % below);
+        return (int) ((state >>> 33) % bound);
     }
 
     static String draw(String[] choices) {
@@ -70,20 +70,20 @@ public class AclAnswers {
                 if (known.add(acl)) authorizer.addAcl(Uuid.randomUuid(), acl);
             }
             authorizer.completeInitialLoad();
-            int answers = 0;
-            for (int question = 0; question < 4; ++question) {
+            int decisions = 0;
+            for (int request = 0; request < 4; ++request) {
                 String principal = draw(PRINCIPALS);
                 if (principal.equals("User:*")) principal = "User:carol";
                 Context context = new Context(principal, InetAddress.getByName(draw(CLIENTS)));
                 AclOperation operation = operation();
                 ResourceType type = type();
                 String name = draw(NAMES);
-                AuthorizationResult answer = question == 3
+                AuthorizationResult result = request == 3
                     ? authorizer.authorizeByResourceType(context, operation, type)
                     : authorizer.authorize(context, List.of(new Action(operation, new ResourcePattern(type, name, PatternType.LITERAL), 1, true, true))).get(0);
-                if (answer == AuthorizationResult.ALLOWED) answers |= 1 << question;
+                if (result == AuthorizationResult.ALLOWED) decisions |= 1 << request;
             }
-            System.out.print(Integer.toHexString(answers) + (set % 100 == 99 ? "\n" : ""));
+            System.out.print(Integer.toHexString(decisions) + (set % 100 == 99 ? "\n" : ""));
         }
     }
 

@@ -1,4 +1,4 @@
-// batches.jsonl: reads sequences of batches, and validates them as a leader does on an append.
+// batches.jsonl: parses batch sequences and validates them as the leader does on append.
 //
 // A Produce request may only contain a single batch of magic 2, so appends are compared only for those. Where Kafka
 // fails with UNKNOWN_SERVER_ERROR because of an unhandled exception, any error is accepted.
@@ -46,7 +46,7 @@ std::string_view control_record_name(ControlRecordType type) {
   return "UNKNOWN";
 }
 
-// The first record with the batch's greatest timestamp, found with the code that the node uses to search by time.
+// Returns the offset of the first record with the batch's max timestamp, using the broker's timestamp lookup code.
 result<std::optional<Offset>, BatchError> offset_of_max_timestamp(ByteView batch) {
   RecordPlaces places(batch);
   while (true) {
@@ -111,7 +111,7 @@ json::object describe(const RecordBatchHeader& header, const Record& record) {
 // The readable records of a batch.
 struct ReadRecords {
   json::array records;
-  bool is_whole = true;  // no record was unreadable
+  bool is_whole = true;  // all records were parsed
 };
 
 ReadRecords read_records(ByteView batch) {
@@ -136,10 +136,10 @@ std::string compare_fields(const json::object& got, const json::object& wanted) 
 
 std::string compare_records(const ReadRecords& got, const json::object& wanted) {
   if (got.is_whole == wanted.contains("recordsError"))
-    return got.is_whole ? "reads all records" : "cannot read a record";
+    return got.is_whole ? "expected a record error, but all records were parsed" : "cannot parse a record";
   const json::array& theirs = wanted.at("records").as_array();
   if (theirs.size() != got.records.size())
-    return fmt::format("reads {} records, not {}", got.records.size(), theirs.size());
+    return fmt::format("got {} records, expected {}", got.records.size(), theirs.size());
   for (size_t i = 0; i < theirs.size(); ++i) {
     json::object record = theirs[i].as_object();
     record.erase("controlError");  // the key is too short, so there is no controlType either
@@ -179,7 +179,7 @@ std::string check_batch(ByteView batch, const json::object& wanted) {
   if (std::string wrong = compare_records(read_records(batch), wanted); !wrong.empty()) return wrong;
   if (wanted.contains("offsetOfMaxTimestamp")) {
     const auto offset = offset_of_max_timestamp(batch);
-    if (!offset) return wanted.contains("recordsError") ? "" : "finds no offset of the maximum timestamp";
+    if (!offset) return wanted.contains("recordsError") ? "" : "cannot find the offset of the max timestamp";
     const json::value ours = *offset ? json::value((*offset)->value()) : json::value(nullptr);
     if (std::string wrong = difference(ours, wanted.at("offsetOfMaxTimestamp")); !wrong.empty())
       return "offsetOfMaxTimestamp" + wrong;
@@ -226,11 +226,12 @@ std::string check_reading(ByteView bytes, const json::object& line) {
       if (read) legacy = std::move(*read);
     }
     if (is_refused || !*next) {
-      if (index < wanted.size()) return fmt::format("finds {} batches, not {}", index, wanted.size());
-      if (is_refused != line.contains("batchesError")) return is_refused ? "refuses the next batch" : "finds no fault";
+      if (index < wanted.size()) return fmt::format("got {} batches, expected {}", index, wanted.size());
+      if (is_refused != line.contains("batchesError"))
+        return is_refused ? "next batch rejected" : "expected a batch error";
       return {};
     }
-    if (index == wanted.size()) return "finds more batches";
+    if (index == wanted.size()) return "more batches than expected";
     const json::object& theirs = wanted[index].as_object();
     const std::string wrong =
         legacy ? check_legacy_batch(*legacy, (*next)->bytes, theirs) : check_batch((*next)->bytes, theirs);
@@ -241,13 +242,13 @@ std::string check_reading(ByteView bytes, const json::object& line) {
 std::string compare_refusal(const BatchRejection& got, const json::object& wanted) {
   const int64_t code = number_of(wanted, "errorCode");
   if (code != -1 && static_cast<int64_t>(got.code) != code)
-    return fmt::format("{} ({}), not {}", static_cast<int16_t>(got.code), got.message, code);
+    return fmt::format("got error {} ({}), expected {}", static_cast<int16_t>(got.code), got.message, code);
   if (const json::value* theirs = find(wanted, "recordErrors")) {
     const json::array& errors = theirs->as_array();
     if (errors.size() != got.record_errors.size()) return fmt::format("{} record errors", got.record_errors.size());
     for (size_t i = 0; i < errors.size(); ++i)
       if (number_of(errors[i].as_object(), "batchIndex") != got.record_errors[i].batch_index)
-        return "other records are refused";
+        return "record error index mismatch";
   }
   return {};
 }
@@ -256,9 +257,9 @@ std::string compare_written(ByteView got, const ValidatedBatch& validated, const
                             const json::object& wanted) {
   if (number_of(wanted, "firstOffset") != validated.header.base_offset.value() ||
       number_of(wanted, "lastOffset") != validated.header.last_offset().value())
-    return "other offsets";
-  if (number_of(wanted, "maxTimestamp") != validated.header.max_timestamp_ms) return "another maximum timestamp";
-  if (number_of(wanted, "writtenSize") != static_cast<int64_t>(got.size())) return "another size";
+    return "offset mismatch";
+  if (number_of(wanted, "maxTimestamp") != validated.header.max_timestamp_ms) return "max timestamp mismatch";
+  if (number_of(wanted, "writtenSize") != static_cast<int64_t>(got.size())) return "size mismatch";
   if (wanted.contains("written")) return difference(got, hex_of(wanted, "written"));
   if (sent.size() > shown_value_max_bytes / 2) return {};  // the vector omits long batches
   return difference(got, sent);
@@ -268,26 +269,26 @@ std::string check_append(Bytes bytes, AppendOrigin origin, int64_t clock_ms, con
   const Bytes sent = bytes;
   BatchCursor cursor(bytes);
   const auto next = cursor.next();
-  if (!next || !*next || (*next)->magic != 2) return bool_of(wanted, "ok") ? "is not a batch of magic 2" : "";
+  if (!next || !*next || (*next)->magic != 2) return bool_of(wanted, "ok") ? "not a magic 2 batch" : "";
   const MutableByteView batch = MutableByteView(bytes).first((*next)->bytes.size());
   const auto validated = validate_batch(batch, origin, ValidationSettings{}, Offset(0), leader_epoch, clock_ms);
   if (validated.has_value() != bool_of(wanted, "ok"))
-    return validated ? "is accepted" : fmt::format("is refused: {}", validated.error().message);
+    return validated ? "unexpectedly accepted" : fmt::format("unexpectedly rejected: {}", validated.error().message);
   if (!validated) return compare_refusal(validated.error(), wanted);
   return compare_written(validated->rewritten ? ByteView(*validated->rewritten) : ByteView(batch), *validated, sent,
                          wanted);
 }
 
-// Checks a Produce request: first the validation of the request, then that of the append.
+// Checks both stages of the produce path: request validation, then append validation.
 std::string check_produce(const Bytes& bytes, int64_t clock_ms, const json::object& line) {
   constexpr int16_t produce_version = 13;
   const json::object& request_verdict = object_of(line, "produceCheck");
   const json::object& append_verdict = object_of(line, "append");
   const auto single = single_produced_batch(bytes, produce_version);
   if (!bool_of(request_verdict, "ok"))
-    return single ? "the request is accepted" : compare_refusal(single.error(), request_verdict);
+    return single ? "request unexpectedly accepted" : compare_refusal(single.error(), request_verdict);
   if (!single) {
-    if (bool_of(append_verdict, "ok")) return "the request is refused: " + single.error().message;
+    if (bool_of(append_verdict, "ok")) return "request unexpectedly rejected: " + single.error().message;
     return compare_refusal(single.error(), append_verdict);
   }
   return check_append(to_bytes(*single), AppendOrigin::client, clock_ms, append_verdict);

@@ -1,4 +1,4 @@
-// tables/*-configs.json: compares every configuration key of Kafka 4.3 with the tables generated from schema/configs.
+// tables/*-configs.json: compares every Kafka config key with the tables generated from schema/configs.
 #include "metadata/config/config_tables.h"
 
 #include <fmt/format.h>
@@ -85,8 +85,8 @@ std::string text_or_null(const json::object& row, std::string_view field) {
   return value == nullptr ? "\\N" : std::string(value->as_string());
 }
 
-// Returns the equivalent broker keys. A broker's row has their names, a topic's row names with units, a group's row one
-// name.
+// Returns the broker config synonyms. A broker config row lists names, a topic config row lists names with units, and a
+// group config row has a single name.
 std::vector<std::string> synonyms_of(const json::object& row) {
   std::vector<std::string> synonyms;
   if (const json::value* names = find(row, "synonyms"))
@@ -106,18 +106,19 @@ std::vector<std::string> synonyms_of(const ConfigKey& key) {
 }
 
 std::string check_key(const json::object& row, const ConfigKey* key) {
-  if (key == nullptr) return "is not in the table";
-  if (type_name(key->type) != text_of(row, "type")) return fmt::format("has the type {}", type_name(key->type));
-  if (key->required != bool_of(row, "required")) return "required or not is wrong";
+  if (key == nullptr) return "missing from the table";
+  if (type_name(key->type) != text_of(row, "type")) return fmt::format("wrong type: {}", type_name(key->type));
+  if (key->required != bool_of(row, "required")) return "required flag mismatch";
   const auto default_value = key->default_value ? std::string(*key->default_value) : "\\N";
-  if (default_value != text_or_null(row, "default")) return fmt::format("has the default {}", default_value);
-  if (valid_text(key->allowed) != text_or_null(row, "valid")) return fmt::format("allows {}", valid_text(key->allowed));
-  if (importance_name(key->importance) != text_of(row, "importance")) return "has another importance";
-  if (key->internal != bool_of(row, "internal")) return "internal or not is wrong";
+  if (default_value != text_or_null(row, "default")) return fmt::format("wrong default: {}", default_value);
+  if (valid_text(key->allowed) != text_or_null(row, "valid"))
+    return fmt::format("wrong valid values: {}", valid_text(key->allowed));
+  if (importance_name(key->importance) != text_of(row, "importance")) return "importance mismatch";
+  if (key->internal != bool_of(row, "internal")) return "internal flag mismatch";
   if (find(row, "updateMode") != nullptr && update_mode_name(key->update_mode) != text_of(row, "updateMode"))
-    return fmt::format("is {}", update_mode_name(key->update_mode));
+    return fmt::format("wrong update mode: {}", update_mode_name(key->update_mode));
   if (synonyms_of(*key) != synonyms_of(row))
-    return fmt::format("has the synonyms {}", fmt::join(synonyms_of(*key), ", "));
+    return fmt::format("wrong synonyms: {}", fmt::join(synonyms_of(*key), ", "));
   return {};
 }
 
@@ -134,7 +135,7 @@ void check_config_keys(const std::filesystem::path& path, std::string_view file,
   }
   for (const ConfigKey& key : metadata::config_keys(table))
     if (!seen.contains(std::string(key.name)) && !key.name.starts_with("moldau."))
-      report.add(file, key.name, "is in the table, although Kafka lacks it");
+      report.add(file, key.name, "in the table, but not defined by Kafka");
 }
 
 }  // namespace moldau::vectors

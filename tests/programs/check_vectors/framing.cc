@@ -1,5 +1,5 @@
-// values/framing.jsonl: the framing of messages: requests and responses with headers, metadata records, coordinator
-// records, and messages inside other messages.
+// values/framing.jsonl: the framing of requests and responses with their headers, metadata records, coordinator
+// records, and embedded messages.
 #include <fmt/format.h>
 
 #include "check_vectors/json_lines.h"
@@ -19,11 +19,11 @@ using namespace moldau::protocol;
 
 namespace {
 
-// Checks that the rest of `in` is a body that decodes to `wanted`.
+// Checks that the rest of `in` is a message body that decodes to `expected`.
 std::string check_body(Reader& in, const MessageType& type, int16_t version, const json::value& wanted) {
   const auto body = type.decode_to_json(in, version);
-  if (!body) return "does not decode: " + body.error().to_string();
-  if (in.remaining() != 0) return fmt::format("leaves {} bytes over", in.remaining());
+  if (!body) return "cannot decode: " + body.error().to_string();
+  if (in.remaining() != 0) return fmt::format("{} trailing bytes", in.remaining());
   return difference(*body, wanted);
 }
 
@@ -39,10 +39,10 @@ std::string check_frame(const json::object& line, const MessageType& type, const
   const Bytes frame = hex_of(line, "hex");
   const auto version = static_cast<int16_t>(number_of(line, "version"));
   Reader in(frame);
-  if (in.int32() != static_cast<int32_t>(frame.size()) - 4) return "has a wrong size field";
+  if (in.int32() != static_cast<int32_t>(frame.size()) - 4) return "wrong size field";
   const auto read_header = decode<Header>(in, header_version);
-  if (!read_header) return "its header does not decode";
-  if (!(*read_header == header)) return "its header decodes to other values";
+  if (!read_header) return "cannot decode the header";
+  if (!(*read_header == header)) return "decoded header mismatch";
   if (std::string wrong = check_body(in, type, version, line.at("json")); !wrong.empty()) return wrong;
 
   Writer out;
@@ -57,7 +57,7 @@ std::string check_request_frame(const json::object& line, const MessageType& typ
   const ApiInfo* api = find_api(static_cast<int16_t>(number_of(line, "apiKey")));
   const auto version = static_cast<int16_t>(number_of(line, "version"));
   if (api == nullptr) return "no such API";
-  if (api->request_header_version(version) != number_of(line, "headerVersion")) return "has another header";
+  if (api->request_header_version(version) != number_of(line, "headerVersion")) return "header version mismatch";
   RequestHeader header;
   header.request_api_key = static_cast<int16_t>(api->key);
   header.request_api_version = version;
@@ -71,7 +71,7 @@ std::string check_response_frame(const json::object& line, const MessageType& ty
   const ApiInfo* api = find_api(static_cast<int16_t>(number_of(line, "apiKey")));
   const auto version = static_cast<int16_t>(number_of(line, "version"));
   if (api == nullptr) return "no such API";
-  if (api->response_header_version(version) != number_of(line, "headerVersion")) return "has another header";
+  if (api->response_header_version(version) != number_of(line, "headerVersion")) return "header version mismatch";
   ResponseHeader header;
   header.correlation_id = static_cast<int32_t>(number_of(line, "correlationId"));
   return check_frame(line, type, header, api->response_header_version(version));
@@ -81,10 +81,10 @@ std::string check_metadata_record(const json::object& line, const MessageType& t
   const Bytes value = hex_of(line, "hex");
   Reader in(value);
   const auto frame = read_metadata_frame(in);
-  if (!frame) return "its frame does not decode: " + frame.error().to_string();
+  if (!frame) return "cannot decode the frame: " + frame.error().to_string();
   if (frame->type != number_of(line, "apiKey") || frame->version != number_of(line, "version"))
-    return fmt::format("its frame says type {} version {}", frame->type, frame->version);
-  if (find_message_type(MessageKind::metadata, frame->type) != &type) return "another message has this type";
+    return fmt::format("unexpected frame type {} version {}", frame->type, frame->version);
+  if (find_message_type(MessageKind::metadata, frame->type) != &type) return "record type maps to a different message";
   if (std::string wrong = check_body(in, type, frame->version, line.at("json")); !wrong.empty()) return wrong;
   Writer out;
   write_metadata_frame(out, *frame);
@@ -92,11 +92,11 @@ std::string check_metadata_record(const json::object& line, const MessageType& t
   return difference(out.view(), value);
 }
 
-// Checks a body with an int16 before it: the type of a key, or the version of a value.
+// Checks a body with an int16 prefix: the record type for a key, or the version for a value.
 std::string check_prefixed(const Bytes& bytes, int16_t prefix, const MessageType& type, int16_t version,
                            const json::value& wanted) {
   Reader in(bytes);
-  if (in.int16() != prefix) return "starts with another int16";
+  if (in.int16() != prefix) return "int16 prefix mismatch";
   if (std::string wrong = check_body(in, type, version, wanted); !wrong.empty()) return wrong;
   Writer out;
   out.int16(prefix);
@@ -108,7 +108,7 @@ std::string check_coordinator_record(const json::object& line, const MessageType
   const auto type = static_cast<int16_t>(number_of(line, "apiKey"));
   const auto value_version = static_cast<int16_t>(number_of(line, "valueVersion"));
   const MessageType* value_type = find_message_type(text_of(line, "valueName"));
-  if (value_type == nullptr) return "no such value";
+  if (value_type == nullptr) return "no such value type";
   // Each key has a single valid version, but not always 0.
   if (std::string wrong =
           check_prefixed(hex_of(line, "keyHex"), type, key_type, key_type.valid_versions.max, line.at("keyJson"));
@@ -119,13 +119,13 @@ std::string check_coordinator_record(const json::object& line, const MessageType
   return wrong.empty() ? "" : "value: " + wrong;
 }
 
-// Checks a message after its version. The vector has no JSON for it, so encoding it again must give the same bytes.
+// Checks a version-prefixed message. The vector has no JSON for it, so this only verifies that it round-trips.
 std::string check_versioned(const Bytes& bytes, const MessageType& type) {
   Reader in(bytes);
   const int16_t version = in.int16();
   const auto recoded = type.recode(in, version);
-  if (!recoded) return "does not decode: " + recoded.error().to_string();
-  if (in.remaining() != 0) return fmt::format("leaves {} bytes over", in.remaining());
+  if (!recoded) return "cannot decode: " + recoded.error().to_string();
+  if (in.remaining() != 0) return fmt::format("{} trailing bytes", in.remaining());
   Writer out;
   out.int16(version);
   out.raw(*recoded);
@@ -147,10 +147,10 @@ std::string check_remote_log_metadata(const json::object& line, const MessageTyp
   const Bytes bytes = hex_of(line, "hex");
   Reader in(bytes);
   const auto frame = read_metadata_frame(in);
-  if (!frame) return "its frame does not decode: " + frame.error().to_string();
+  if (!frame) return "cannot decode the frame: " + frame.error().to_string();
   const auto recoded = type.recode(in, frame->version);
-  if (!recoded) return "does not decode: " + recoded.error().to_string();
-  if (in.remaining() != 0) return fmt::format("leaves {} bytes over", in.remaining());
+  if (!recoded) return "cannot decode: " + recoded.error().to_string();
+  if (in.remaining() != 0) return fmt::format("{} trailing bytes", in.remaining());
   Writer out;
   write_metadata_frame(out, *frame);
   out.raw(*recoded);

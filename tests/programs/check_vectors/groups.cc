@@ -1,4 +1,5 @@
-// values/assign-server-*.jsonl and values/topic-hash.jsonl: what the coordinator of groups computes.
+// values/assign-server-*.jsonl and values/topic-hash.jsonl: the group coordinator's server-side assignors and topic
+// hashes.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -64,7 +65,7 @@ AssignorInput input_of(const json::object& line) {
   return input;
 }
 
-// An assignment is better the more even it is, and among equally even ones, the fewer partitions it moves.
+// Ranks assignments by balance, then by the number of partitions moved. Lower is better.
 struct Quality {
   std::size_t sum_of_squares = 0;
   std::size_t moved = 0;
@@ -87,7 +88,7 @@ Quality quality_of(const AssignorInput& input, const std::vector<Partitions>& as
   return quality;
 }
 
-// Calls compare(input, got, wanted) for each line; the assignments are in the order of the members.
+// Calls compare(input, actual, expected) for each line; the assignments are in member order.
 template <class Assign, class Compare>
 void check_assignor(Assign assign, const std::filesystem::path& path, std::string_view file, Report& report,
                     Compare compare) {
@@ -134,10 +135,10 @@ std::string check_topic_hash(const json::object& line) {
           partition.push_back(text_of(racks, id));
     }
     const int64_t hash = hashes[hashed.name] = groups::topic_hash(hashed);
-    if (hash != number_of(topic, "hash")) return fmt::format("the hash of {} is {}", hashed.name, hash);
+    if (hash != number_of(topic, "hash")) return fmt::format("wrong hash for topic {}: {}", hashed.name, hash);
   }
   const int64_t hash = groups::group_hash(hashes);
-  return hash == number_of(line, "groupHash") ? "" : fmt::format("the group's hash is {}", hash);
+  return hash == number_of(line, "groupHash") ? "" : fmt::format("wrong group hash: {}", hash);
 }
 
 }  // namespace
@@ -146,34 +147,35 @@ void check_range_assignor(const std::filesystem::path& path, std::string_view fi
   check_assignor(
       std::bind_front(groups::assign, groups::Assignor::range), path, file, report,
       [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
-        const auto [one, other] = std::ranges::mismatch(got, wanted);
-        return one == got.end()
+        const auto [ours, theirs] = std::ranges::mismatch(got, wanted);
+        return ours == got.end()
                    ? std::string()
-                   : "has other partitions for " + input.members[static_cast<std::size_t>(one - got.begin())].id;
+                   : "assignment mismatch for " + input.members[static_cast<std::size_t>(ours - got.begin())].id;
       });
 }
 
-// Kafka breaks ties by the order of a hash map, so its very assignment cannot be predicted.
+// Kafka breaks ties by hash map iteration order, so its exact assignment cannot be predicted.
 void check_uniform_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(
       std::bind_front(groups::assign, groups::Assignor::uniform), path, file, report,
       [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
         const Quality ours = quality_of(input, got);
         const Quality kafkas = quality_of(input, wanted);
-        if (ours.sum_of_squares > kafkas.sum_of_squares) return "is less even than Kafka's";
+        if (ours.sum_of_squares > kafkas.sum_of_squares) return "less balanced than Kafka's";
         return ours > kafkas ? "moves more partitions than Kafka" : "";
       });
 }
 
-// Members share partitions, so it matters only that every partition is read and that every member has work.
+// Members share partitions, so this only checks that every partition is assigned and that no member is idle.
 void check_share_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(share_all, path, file, report,
                  [](const AssignorInput& input, const std::vector<Partitions>& got,
                     const std::vector<Partitions>& wanted) -> std::string {
                    if (assigned_partitions(got) != assigned_partitions(wanted))
-                     return "assigns other partitions than Kafka";
+                     return "assigned partitions differ from Kafka's";
                    for (std::size_t i = 0; i < got.size(); ++i)
-                     if (got[i].empty() && !wanted[i].empty()) return "has no partition for " + input.members[i].id;
+                     if (got[i].empty() && !wanted[i].empty())
+                       return "no partitions assigned to " + input.members[i].id;
                    return "";
                  });
 }

@@ -16,7 +16,7 @@ namespace json = boost::json;
 namespace {
 
 [[noreturn]] void unusable(std::string_view what) {
-  fmt::print(stderr, "error: unusable vectors: {}\n", what);
+  fmt::print(stderr, "error: malformed vectors: {}\n", what);
   std::exit(2);
 }
 
@@ -68,7 +68,7 @@ std::string difference_at(const std::string& place, const json::value& got, cons
   }
   if (got.is_array() && wanted.is_array()) {
     if (got.get_array().size() != wanted.get_array().size())
-      return fmt::format("{} has {} elements, not {}", place, got.get_array().size(), wanted.get_array().size());
+      return fmt::format("{} has {} elements, expected {}", place, got.get_array().size(), wanted.get_array().size());
     for (size_t i = 0; i < wanted.get_array().size(); ++i) {
       std::string inner = difference_at(fmt::format("{}[{}]", place, i), got.get_array()[i], wanted.get_array()[i]);
       if (!inner.empty()) return inner;
@@ -76,7 +76,7 @@ std::string difference_at(const std::string& place, const json::value& got, cons
     return {};
   }
   const bool is_same = got.is_number() && wanted.is_number() ? is_same_number(got, wanted) : got == wanted;
-  return is_same ? std::string() : fmt::format("{}: {} is not {}", place, short_text(got), short_text(wanted));
+  return is_same ? std::string() : fmt::format("{}: got {}, expected {}", place, short_text(got), short_text(wanted));
 }
 
 }  // namespace
@@ -101,20 +101,20 @@ json::value read_json(const std::filesystem::path& path) {
 
 std::string text_of(const json::object& object, std::string_view field) {
   const json::value& value = field_of(object, field);
-  if (!value.is_string()) unusable(fmt::format("{} is not text", field));
+  if (!value.is_string()) unusable(fmt::format("{} is not a string", field));
   return std::string(value.get_string());
 }
 
 int64_t number_of(const json::object& object, std::string_view field) {
   const json::value& value = field_of(object, field);
   if (value.is_uint64()) return static_cast<int64_t>(value.get_uint64());
-  if (!value.is_int64()) unusable(fmt::format("{} is not a whole number", field));
+  if (!value.is_int64()) unusable(fmt::format("{} is not an integer", field));
   return value.get_int64();
 }
 
 bool bool_of(const json::object& object, std::string_view field) {
   const json::value& value = field_of(object, field);
-  if (!value.is_bool()) unusable(fmt::format("{} is not true or false", field));
+  if (!value.is_bool()) unusable(fmt::format("{} is not a boolean", field));
   return value.get_bool();
 }
 
@@ -141,8 +141,8 @@ std::string difference(ByteView got, ByteView wanted) {
     const size_t from = std::min(at, bytes.size());
     return to_hex(bytes.subspan(from, std::min<size_t>(16, bytes.size() - from)));
   };
-  return fmt::format("{} bytes, not {}; from byte {} on {}, not {}", got.size(), wanted.size(), at, around(got),
-                     around(wanted));
+  return fmt::format("got {} bytes, expected {}; at byte {}: got {}, expected {}", got.size(), wanted.size(), at,
+                     around(got), around(wanted));
 }
 
 }  // namespace moldau::vectors

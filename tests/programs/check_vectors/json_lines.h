@@ -1,5 +1,5 @@
-// Reads files of golden vectors, with one JSON object on each line. A malformed vector ends the program with a message,
-// because it is a fault of the vectors, not of Moldau.
+// Reads golden vector files, which have one JSON object per line. A malformed vector terminates the program with an
+// error, because it indicates a bug in the vectors, not in Moldau.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -24,7 +24,8 @@ void for_each_line(const std::filesystem::path& path, const std::function<void(c
 // Returns null if the field is absent or null.
 [[nodiscard]] const boost::json::value* find(const boost::json::object& object, std::string_view field);
 
-// Describes the first difference, such as `topics[2].name: "a" is not "b"`. Returns an empty string if there is none.
+// Describes the first difference, such as `topics[2].name: got "a", expected "b"`. Returns an empty string if there is
+// none.
 [[nodiscard]] std::string difference(const boost::json::value& got, const boost::json::value& wanted);
 [[nodiscard]] std::string difference(ByteView got, ByteView wanted);
 

@@ -1,5 +1,5 @@
-// Lists the kinds of golden vectors. To add one, write a function of type CheckFile in its own source, and add a line
-// to kinds.cc.
+// Lists the kinds of golden vectors. To add one, write a CheckFile function in its own source file, and add a line to
+// kinds.cc.
 #pragma once
 
 #include <filesystem>
@@ -10,11 +10,11 @@
 
 namespace moldau::vectors {
 
-// Checks one file. `file` is its path relative to the directory of vectors, for the report.
+// Checks one file. `file` is its path relative to the vector directory, used in the report.
 using CheckFile = void (*)(const std::filesystem::path& path, std::string_view file, Report& report);
 
 struct Kind {
-  std::string_view file;  // relative path; a trailing / includes all files of the directory
+  std::string_view file;  // relative path; a trailing / matches all files in the directory
   CheckFile check;
 };
 

@@ -1,5 +1,5 @@
-// logs.jsonl: scenarios of operations on one partition's log. The result and the log's state after each step, and the
-// bytes of all files at the end, must be Kafka's. If the leader recompresses batches, only their records are compared,
+// logs.jsonl: sequences of operations on a partition log. The result and log state after each step, and the final
+// contents of all files, must match Kafka's. If the leader recompresses batches, only their records are compared,
 // because codecs may produce different bytes.
 #include <fmt/format.h>
 
@@ -266,12 +266,12 @@ std::string compare_files(LogWorld& world, const json::object& wanted, bool comp
   }
   for (const std::string& name : names) {
     const auto ours = world.environment.disk.files.find("/data/t-0/" + name);
-    if (ours == world.environment.disk.files.end()) return fmt::format("the file {} is missing", name);
+    if (ours == world.environment.disk.files.end()) return fmt::format("missing file {}", name);
     const json::value* theirs = wanted.if_contains(name);
-    if (theirs == nullptr) return fmt::format("the file {} should not be there", name);
+    if (theirs == nullptr) return fmt::format("unexpected file {}", name);
     const Bytes bytes = from_hex(theirs->as_string());
     if (compares_records && name.ends_with(".log")) {
-      if (records_of(ours->second->bytes) != records_of(bytes)) return fmt::format("{} holds other records", name);
+      if (records_of(ours->second->bytes) != records_of(bytes)) return fmt::format("record mismatch in {}", name);
       continue;
     }
     if (std::string wrong = difference(ours->second->bytes, bytes); !wrong.empty())
@@ -298,7 +298,7 @@ std::string check_scenario(const json::object& line) {
     const auto where = [&] { return fmt::format("step {} ({})", number, text_of(step, "do")); };
     const json::object answer = take(scenario, step);
     if (std::string wrong = difference(answer, comparable(object_of(step, "answer"))); !wrong.empty())
-      return fmt::format("{}: answer {}", where(), wrong);
+      return fmt::format("{}: result {}", where(), wrong);
     if (std::string wrong = difference(state(*scenario.world.log), object_of(step, "state")); !wrong.empty())
       return fmt::format("{}: state {}", where(), wrong);
   }

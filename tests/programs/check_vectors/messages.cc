@@ -1,5 +1,5 @@
-// messages/GROUP/NAME.jsonl: every message in every version, as bytes and as JSON. Decoding and encoding must give the
-// same bytes again, and the conversions to and from JSON must match.
+// messages/GROUP/NAME.jsonl: every message in every version, as bytes and as JSON. The bytes must round-trip through
+// decoding and encoding, and the conversions to and from JSON must match.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -26,13 +26,13 @@ bool holds_double(const boost::json::value& json) {
 std::string check_one(const MessageType& type, int16_t version, const boost::json::value& json, ByteView bytes) {
   Reader recoding(bytes);
   const auto recoded = type.recode(recoding, version);
-  if (!recoded) return "does not decode: " + recoded.error().to_string();
-  if (recoding.remaining() != 0) return fmt::format("leaves {} bytes over", recoding.remaining());
-  if (std::string wrong = difference(*recoded, bytes); !wrong.empty()) return "encoded again: " + wrong;
+  if (!recoded) return "cannot decode: " + recoded.error().to_string();
+  if (recoding.remaining() != 0) return fmt::format("{} trailing bytes", recoding.remaining());
+  if (std::string wrong = difference(*recoded, bytes); !wrong.empty()) return "re-encoded: " + wrong;
 
   Reader reading(bytes);
   const auto read = type.decode_to_json(reading, version);
-  if (!read) return "does not decode to JSON";
+  if (!read) return "cannot decode to JSON";
   if (std::string wrong = difference(*read, json); !wrong.empty()) return "as JSON: " + wrong;
 
   const auto encoded = type.encode_from_json(json, version);

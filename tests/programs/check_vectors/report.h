@@ -1,4 +1,4 @@
-// Report: prints each failed case of the golden vectors at once, and counts the others.
+// Report prints each failed golden vector case immediately, and counts passed, failed and skipped cases.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace moldau::vectors {
 
-// A case that is skipped on purpose. `file` and `name` may end in `*`.
+// An intentionally skipped case. `file` and `name` may end in `*`.
 struct LeftOut {
   std::string file;
   std::string name;
@@ -21,7 +21,7 @@ struct LeftOut {
 
 class Report {
  public:
-  explicit Report(std::vector<LeftOut> left_out) : left_out_(std::move(left_out)) {}
+  explicit Report(std::vector<LeftOut> skip_list) : left_out_(std::move(skip_list)) {}
 
   // `failure` is empty when the case passed.
   void add(std::string_view file, std::string_view name, std::string_view failure);

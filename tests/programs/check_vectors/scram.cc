@@ -1,4 +1,4 @@
-// values/scram.jsonl: keys that follow from passwords, and which first messages a server takes.
+// values/scram.jsonl: key derivation from passwords, and which client-first messages the server accepts.
 #include "sasl/scram.h"
 
 #include "base/base64.h"
@@ -14,7 +14,7 @@ static Bytes base64_field(const json::object& line, std::string_view field) {
 }
 
 static std::string check_keys(const json::object& line) {
-  if (line.contains("error")) return {};  // Java cannot make a key of an empty password
+  if (line.contains("error")) return {};  // Java cannot derive a key from an empty password
   const auto mechanism = sasl::find_scram_mechanism(text_of(line, "mechanism")).value();
   const Bytes salt = base64_field(line, "salt");
   const auto iterations = static_cast<int32_t>(number_of(line, "iterations"));
@@ -36,18 +36,20 @@ static std::string check_client_first(const json::object& line) {
                            },
                            {"secret"});
   const bool is_taken = server.step(as_bytes(text_of(line, "parseClientFirst"))).has_value();
-  // Kafka reads this message, and refuses it in the next step, as Moldau does at once.
+  // Kafka parses a message whose authzid differs from the username and rejects it afterward; Moldau does both in one
+  // step.
   const bool acts_for_another = !is_taken && line.contains("authorizationId") && text_of(line, "authorizationId") != "";
-  if (acts_for_another) return text_of(line, "authorizationId") == text_of(line, "saslName") ? "is refused" : "";
-  if (is_taken != bool_of(line, "ok")) return is_taken ? "is accepted" : "is refused";
+  if (acts_for_another)
+    return text_of(line, "authorizationId") == text_of(line, "saslName") ? "unexpectedly rejected" : "";
+  if (is_taken != bool_of(line, "ok")) return is_taken ? "unexpectedly accepted" : "unexpectedly rejected";
   if (!is_taken) return {};
-  if (user != text_of(line, "user")) return "names the user " + user;
-  return is_by_token == bool_of(line, "tokenAuthenticated") ? "" : "is taken for a token, or for none";
+  if (user != text_of(line, "user")) return "wrong user: " + user;
+  return is_by_token == bool_of(line, "tokenAuthenticated") ? "" : "tokenAuthenticated mismatch";
 }
 
 void check_scram(const std::filesystem::path& path, std::string_view file, Report& report) {
   for_each_line(path, [&](const json::object& line) {
-    if (line.contains("parseClientFinal")) return;  // it counts only after a first message
+    if (line.contains("parseClientFinal")) return;  // only meaningful after a client-first message
     const bool is_first = line.contains("parseClientFirst");
     const std::string name(text_of(line, is_first ? "parseClientFirst" : "user"));
     report.add(file, name, is_first ? check_client_first(line) : check_keys(line));

@@ -24,32 +24,33 @@ void for_each_row(const std::filesystem::path& path, const std::function<void(co
 
 std::string check_error(const json::object& row) {
   const auto code = static_cast<ErrorCode>(number_of(row, "code"));
-  if (protocol::error_name(code) != text_of(row, "name")) return fmt::format("is {}", protocol::error_name(code));
+  if (protocol::error_name(code) != text_of(row, "name"))
+    return fmt::format("wrong name: {}", protocol::error_name(code));
   if (protocol::error_message(code) != text_of(row, "message"))
-    return fmt::format("says: {}", protocol::error_message(code));
-  if (protocol::is_retriable(code) != bool_of(row, "retriable")) return "retriable or not is wrong";
-  if (protocol::refreshes_metadata(code) != bool_of(row, "refreshMetadata")) return "refreshing metadata is wrong";
+    return fmt::format("wrong message: {}", protocol::error_message(code));
+  if (protocol::is_retriable(code) != bool_of(row, "retriable")) return "retriable flag mismatch";
+  if (protocol::refreshes_metadata(code) != bool_of(row, "refreshMetadata")) return "refreshMetadata flag mismatch";
   return {};
 }
 
 std::string check_api(const json::object& row) {
   const ApiInfo* api = protocol::find_api(static_cast<int16_t>(number_of(row, "key")));
-  if (!bool_of(row, "supported")) return api == nullptr ? "" : "is in the table, although Kafka removed it";
-  if (api == nullptr) return "is not in the table";
-  if (api->name != text_of(row, "name")) return fmt::format("is called {}", api->name);
+  if (!bool_of(row, "supported")) return api == nullptr ? "" : "in the table, but removed from Kafka";
+  if (api == nullptr) return "missing from the table";
+  if (api->name != text_of(row, "name")) return fmt::format("wrong name: {}", api->name);
   const VersionRange versions{static_cast<int16_t>(number_of(row, "lowest")),
                               static_cast<int16_t>(number_of(row, "highest"))};
   if (api->message_versions != versions)
-    return fmt::format("has the versions {}-{}", api->message_versions.min, api->message_versions.max);
-  if (api->is_forwarded != bool_of(row, "forwardable")) return "forwarded or not is wrong";
-  if (api->is_cluster_action != bool_of(row, "clusterAction")) return "cluster action or not is wrong";
+    return fmt::format("wrong version range: {}-{}", api->message_versions.min, api->message_versions.max);
+  if (api->is_forwarded != bool_of(row, "forwardable")) return "forwardable flag mismatch";
+  if (api->is_cluster_action != bool_of(row, "clusterAction")) return "clusterAction flag mismatch";
   for (const json::value& value : row.at("headerVersions").as_array()) {
     const json::object& header = value.as_object();
     const auto version = static_cast<int16_t>(number_of(header, "version"));
     if (api->request_header_version(version) != number_of(header, "request"))
-      return fmt::format("the request header of version {} is wrong", version);
+      return fmt::format("wrong request header version for v{}", version);
     if (api->response_header_version(version) != number_of(header, "response"))
-      return fmt::format("the response header of version {} is wrong", version);
+      return fmt::format("wrong response header version for v{}", version);
   }
   return {};
 }
@@ -61,16 +62,16 @@ std::string check_advertised(const json::object& listener, bool is_broker, bool 
     const int64_t key = number_of(row, "key");
     seen.insert(key);
     const ApiInfo* api = protocol::find_api(static_cast<int16_t>(key));
-    if (api == nullptr) return fmt::format("lacks the API {}", key);
+    if (api == nullptr) return fmt::format("missing API {}", key);
     VersionRange versions = is_broker ? api->broker_versions : api->controller_versions;
     if (with_unstable) versions.max = api->message_versions.max;
     if (versions.min != number_of(row, "min") || versions.max != number_of(row, "max"))
-      return fmt::format("{} has {}-{}", api->name, versions.min, versions.max);
+      return fmt::format("wrong version range for {}: {}-{}", api->name, versions.min, versions.max);
   }
   for (const ApiInfo& api : protocol::api_table())
     if (!(is_broker ? api.broker_versions : api.controller_versions).is_empty() &&
         !seen.contains(static_cast<int64_t>(api.key)))
-      return fmt::format("has the unexpected API {}", api.name);
+      return fmt::format("unexpected API {}", api.name);
   return {};
 }
 

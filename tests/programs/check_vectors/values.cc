@@ -23,16 +23,16 @@ Bytes base64_of(const json::object& line, std::string_view field) { return from_
 
 template <class Number>
 std::string unlike(std::string_view what, Number got, Number wanted) {
-  return got == wanted ? std::string() : fmt::format("{} is {}, not {}", what, got, wanted);
+  return got == wanted ? std::string() : fmt::format("{} is {}, expected {}", what, got, wanted);
 }
 
-// Checks "partition": {"50": 31, ...}, which maps the number of partitions to the partition of the key.
+// Checks "partition": {"50": 31, ...}, which maps each partition count to the key's expected partition.
 template <class PartitionOf>
 std::string check_partitions(const json::object& line, PartitionOf partition_of) {
   for (const auto& [count, partition] : object_of(line, "partition")) {
     const int32_t got = partition_of(std::stoi(std::string(count)));
     if (std::string wrong =
-            unlike<int64_t>(fmt::format("the partition of {}", std::string_view(count)), got, partition.get_int64());
+            unlike<int64_t>(fmt::format("partition (out of {})", std::string_view(count)), got, partition.get_int64());
         !wrong.empty())
       return wrong;
   }
@@ -47,9 +47,9 @@ Uuid uuid_of(ByteView bytes) {
 std::string check_uuid(const json::object& line) {
   if (line.contains("parse")) {
     const auto parsed = Uuid::parse(text_of(line, "parse"));
-    if (parsed.has_value() != bool_of(line, "ok")) return parsed ? "is accepted" : "is refused";
+    if (parsed.has_value() != bool_of(line, "ok")) return parsed ? "unexpectedly accepted" : "unexpectedly rejected";
     if (!parsed) return {};
-    return *parsed == uuid_of(hex_of(line, "hex")) ? "" : "reads as " + parsed->to_string();
+    return *parsed == uuid_of(hex_of(line, "hex")) ? "" : "parsed as " + parsed->to_string();
   }
   if (line.contains("ascending")) {
     std::optional<Uuid> previous;
@@ -61,8 +61,8 @@ std::string check_uuid(const json::object& line) {
     return {};
   }
   const Uuid uuid = uuid_of(hex_of(line, "hex"));
-  if (uuid.to_string() != text_of(line, "text")) return "is written " + uuid.to_string();
-  if (uuid.is_reserved_directory() != bool_of(line, "reservedDirectory")) return "reserved or not is wrong";
+  if (uuid.to_string() != text_of(line, "text")) return "formatted as " + uuid.to_string();
+  if (uuid.is_reserved_directory() != bool_of(line, "reservedDirectory")) return "reservedDirectory flag mismatch";
   return {};
 }
 
@@ -95,15 +95,14 @@ std::string check_varint(const json::object& line) {
   if (line.contains("decode")) {
     protocol::Reader in(bytes);
     const int64_t value = varint_kind(text_of(line, "decode")).read(in);
-    if (in.failed() == bool_of(line, "ok")) return in.failed() ? "is refused" : "is accepted";
+    if (in.failed() == bool_of(line, "ok")) return in.failed() ? "unexpectedly rejected" : "unexpectedly accepted";
     if (in.failed()) return {};
     // Java reads an unsigned varint as an int, which may be negative.
     const int64_t wanted = number_of(line, "value");
     const bool is_java_int = text_of(line, "decode") == "unsigned-varint" && wanted < 0;
-    if (std::string wrong = unlike("its value", is_java_int ? static_cast<int32_t>(value) : value, wanted);
-        !wrong.empty())
+    if (std::string wrong = unlike("value", is_java_int ? static_cast<int32_t>(value) : value, wanted); !wrong.empty())
       return wrong;
-    return unlike("its length", static_cast<int64_t>(in.position()), number_of(line, "read"));
+    return unlike("length", static_cast<int64_t>(in.position()), number_of(line, "read"));
   }
   const VarintKind& kind = varint_kind(text_of(line, "kind"));
   const int64_t value = number_of(line, "value");
@@ -112,7 +111,7 @@ std::string check_varint(const json::object& line) {
   if (std::string wrong = difference(out.view(), bytes); !wrong.empty()) return wrong;
   protocol::Reader in(bytes);
   const int64_t read = kind.read(in);
-  return unlike("its value", kind.name == "unsigned-varint" && value < 0 ? static_cast<int32_t>(read) : read, value);
+  return unlike("value", kind.name == "unsigned-varint" && value < 0 ? static_cast<int32_t>(read) : read, value);
 }
 
 std::string unified(std::string name) {
@@ -123,19 +122,22 @@ std::string unified(std::string name) {
 std::string check_topic_name(const json::object& line) {
   if (line.contains("a")) {
     const bool collide = protocol::do_topic_names_collide(text_of(line, "a"), text_of(line, "b"));
-    return collide == bool_of(line, "collide") ? "" : "colliding or not is wrong";
+    return collide == bool_of(line, "collide") ? "" : "wrong collision check result";
   }
   const std::string name = text_of(line, "name");
   const auto invalid = protocol::invalid_topic_name(name);
-  if (invalid.has_value() == bool_of(line, "valid")) return invalid ? "is refused: " + *invalid : "is accepted";
-  if (invalid && *invalid != text_of(line, "error")) return "is refused with another message: " + *invalid;
-  if (protocol::is_internal_topic(name) != bool_of(line, "internal")) return "internal or not is wrong";
-  if (protocol::has_collision_characters(name) != bool_of(line, "hasCollisionChars")) return "collision characters";
-  if (!protocol::do_topic_names_collide(name, text_of(line, "unified"))) return "does not unify";
+  if (invalid.has_value() == bool_of(line, "valid"))
+    return invalid ? "unexpectedly rejected: " + *invalid : "unexpectedly accepted";
+  if (invalid && *invalid != text_of(line, "error")) return "wrong error message: " + *invalid;
+  if (protocol::is_internal_topic(name) != bool_of(line, "internal")) return "internal flag mismatch";
+  if (protocol::has_collision_characters(name) != bool_of(line, "hasCollisionChars"))
+    return "hasCollisionChars mismatch";
+  if (!protocol::do_topic_names_collide(name, text_of(line, "unified")))
+    return "does not collide with its unified name";
   return unified(name) == text_of(line, "unified") ? "" : "unifies to " + unified(name);
 }
 
-// Checks each line, and names the case by its number.
+// Checks each line, naming the case after its line number.
 void check_lines(const std::filesystem::path& path, std::string_view file, Report& report,
                  const std::function<std::string(const json::object&)>& check) {
   int number = 0;
@@ -148,8 +150,7 @@ void check_lines(const std::filesystem::path& path, std::string_view file, Repor
 void check_murmur2(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_lines(path, file, report, [](const json::object& line) {
     const Bytes key = base64_of(line, "key");
-    if (std::string wrong = unlike<int64_t>("the hash", client::murmur2(key), number_of(line, "murmur2"));
-        !wrong.empty())
+    if (std::string wrong = unlike<int64_t>("hash", client::murmur2(key), number_of(line, "murmur2")); !wrong.empty())
       return wrong;
     return check_partitions(line, [&](int32_t count) { return client::partition_of_key(key, count); });
   });
@@ -167,8 +168,8 @@ void check_share_partitions(const std::filesystem::path& path, std::string_view 
   check_lines(path, file, report, [](const json::object& line) {
     const std::string key =
         fmt::format("{}:{}:{}", text_of(line, "group"), text_of(line, "topicId"), number_of(line, "partition"));
-    if (key != text_of(line, "key")) return "has the key " + key;
-    return unlike<int64_t>("the partition of the state", groups::coordinator_partition(key, state_topic_partitions),
+    if (key != text_of(line, "key")) return "wrong key: " + key;
+    return unlike<int64_t>("share state partition", groups::coordinator_partition(key, state_topic_partitions),
                            number_of(line, "statePartition"));
   });
 }

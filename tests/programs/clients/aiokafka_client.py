@@ -1,6 +1,7 @@
-"""Command line for aiokafka, with the same two commands as the other clients of the suite: see README.md.
+"""Command-line wrapper for aiokafka, with the same two commands as the other test clients: see README.md.
 
-All settings are aiokafka's defaults."""
+All settings are aiokafka's defaults.
+"""
 import asyncio
 import base64
 import json
@@ -13,8 +14,8 @@ async def produce(options):
     async with AIOKafkaProducer(bootstrap_servers=options["bootstrap"]) as producer:
         for line in sys.stdin:
             key, value = (base64.b64decode(json.loads(line)[part]) for part in "kv")
-            sent = await producer.send_and_wait(options["topic"], value, key)
-            print(json.dumps({"p": sent.partition, "o": sent.offset}))
+            metadata = await producer.send_and_wait(options["topic"], value, key)
+            print(json.dumps({"p": metadata.partition, "o": metadata.offset}))
 
 
 async def consume(options):

@@ -17,18 +17,18 @@ import time
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 
-def say(**what):
-    sys.stdout.write(json.dumps(what) + "\n")
+def emit(**event):
+    sys.stdout.write(json.dumps(event) + "\n")
     sys.stdout.flush()
 
 
 def commit(consumer, message):
     consumer.commit(offsets=[TopicPartition(message.topic(), message.partition(), message.offset() + 1)], asynchronous=False)
-    say(committed=[message.partition(), message.offset()])
+    emit(committed=[message.partition(), message.offset()])
 
 
 def process(_, message):
-    say(record=[message.partition(), message.offset()])
+    emit(record=[message.partition(), message.offset()])
 
 
 def main():
@@ -38,16 +38,16 @@ def main():
                          "enable.auto.commit": False, "session.timeout.ms": 6000, "heartbeat.interval.ms": 500,
                          **options.get("settings", {})})
     consumer.subscribe([options["topic"]],
-                       on_assign=lambda _, parts: say(assigned=sorted(p.partition for p in parts)),
-                       on_revoke=lambda _, parts: say(revoked=sorted(p.partition for p in parts)),
-                       on_lost=lambda _, parts: say(revoked=sorted(p.partition for p in parts)))
-    say(started=True)
+                       on_assign=lambda _, parts: emit(assigned=sorted(p.partition for p in parts)),
+                       on_revoke=lambda _, parts: emit(revoked=sorted(p.partition for p in parts)),
+                       on_lost=lambda _, parts: emit(revoked=sorted(p.partition for p in parts)))
+    emit(started=True)
     while True:
         message = consumer.poll(0.1)
         if message is None:
             continue
         if message.error():
-            say(error=message.error().name())
+            emit(error=message.error().name())
             if message.error().fatal():
                 return
             continue
@@ -55,10 +55,10 @@ def main():
             for step in steps:
                 step(consumer, message)
                 if message.offset() == options.get("stop_at"):
-                    say(stopped=message.offset())
+                    emit(stopped=message.offset())
                     signal.pause()
         except KafkaException as error:
-            say(error=error.args[0].name())
+            emit(error=error.args[0].name())
         time.sleep(options.get("stall_seconds", 0))
 
 

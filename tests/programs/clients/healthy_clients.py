@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Clients without fault, that keep a broker busy: a topic with many keys, an unequal load, and a group of two members.
+"""Well-behaved clients that keep a broker busy: a topic with many keys, a skewed load, and a two-member consumer
+group.
 
 usage: healthy_clients.py BOOTSTRAP
 """
@@ -16,7 +17,7 @@ from kafka_topic import create_topic  # noqa: E402
 random.seed(1)
 bootstrap = sys.argv[1]
 create_topic(bootstrap, "visits", partitions=6)
-producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 10})  # as most programs leave it, not idempotent
+producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 10})  # not idempotent: most applications keep this default
 consumers = []
 for member in range(2):
     consumers.append(Consumer({"bootstrap.servers": bootstrap, "group.id": "counters", "auto.offset.reset": "earliest"}))

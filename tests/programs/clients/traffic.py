@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""librdkafka clients that write to a topic and read it, each in a thread, while a test disturbs the cluster.
+"""librdkafka clients, one per thread, that produce to and consume from a topic while a test injects faults.
 
-README.md describes the options, the commands on standard input, and the lines that report what the clients see.
+README.md describes the options, the commands on standard input, and the output events.
 """
 import json
 import random
@@ -15,93 +15,93 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 class Client:
     def __init__(self, common, options, writing, reading):
         self.topic, self.partitions = common["topic"], common["partitions"]
-        self.pause_seconds = common["pause_ms"] / 1000
+        self.interval_seconds = common["pause_ms"] / 1000
         self.name, self.options, self.writing, self.reading = options["name"], options, writing, reading
-        # A frozen broker keeps its connections, so only this timeout sends a client to the next one.
+        # A frozen broker keeps its connections open, so only this timeout makes a client fail over.
         self.settings = {"bootstrap.servers": common["bootstrap"], "client.id": self.name, "socket.timeout.ms": 5000,
                          "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 200, "log_level": 0,
                          "error_cb": self.on_error, **options.get("settings", {})}
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
 
-    def say(self, event, *details):
-        words = (time.monotonic_ns() // 1_000_000, self.name, event, *details)
-        sys.stdout.write(" ".join(map(str, words)) + "\n")
+    def emit(self, event, *details):
+        fields = (time.monotonic_ns() // 1_000_000, self.name, event, *details)
+        sys.stdout.write(" ".join(map(str, fields)) + "\n")
 
     def on_error(self, error):
         if error.fatal():
-            self.say("failed", error)
+            self.emit("failed", error)
 
     def run(self):
         try:
             {"producer": self.produce, "reader": self.read, "member": self.read_as_member}[self.options["kind"]]()
         except Exception as error:
-            self.say("failed", repr(error))
+            self.emit("failed", repr(error))
 
     def produce(self):
         producer = Producer({"enable.idempotence": True, "acks": "all", "linger.ms": 5, "message.timeout.ms": 0,
                              "request.timeout.ms": 5000, "retry.backoff.ms": 50, "retry.backoff.max.ms": 200,
                              **self.settings})
-        numbers, chance = [0] * self.partitions, random.Random(self.name)
+        numbers, rng = [0] * self.partitions, random.Random(self.name)
 
-        def delivered(partition, number):
-            def note(error, message):
+        def delivery_callback(partition, number):
+            def callback(error, message):
                 if error:
-                    self.say("failed", "record", number, "of partition", partition, error)
+                    self.emit("failed", "record", number, "of partition", partition, error)
                 else:
-                    self.say("acknowledged", partition, number, -1 if message.offset() is None else message.offset())
-            return note
+                    self.emit("acknowledged", partition, number, -1 if message.offset() is None else message.offset())
+            return callback
 
         while self.writing.is_set():
-            partition = chance.randrange(self.partitions)
+            partition = rng.randrange(self.partitions)
             number = numbers[partition]
             numbers[partition] += 1
-            value = f"{self.name}:{number}:" + "x" * chance.randrange(200)
-            producer.produce(self.topic, value, partition=partition, on_delivery=delivered(partition, number))
-            producer.poll(self.pause_seconds)
+            value = f"{self.name}:{number}:" + "x" * rng.randrange(200)
+            producer.produce(self.topic, value, partition=partition, on_delivery=delivery_callback(partition, number))
+            producer.poll(self.interval_seconds)
         while producer.flush(10):
             pass
 
-    def say_records(self, event, messages):
+    def emit_records(self, event, messages):
         for message in messages:
             error = message.error()
             if error and (error.fatal() or error.code() == KafkaError._AUTO_OFFSET_RESET):
                 raise KafkaException(error)
             if error:
-                self.say("retries", error)
+                self.emit("retries", error)
                 continue
             producer, number, _ = message.value().decode().split(":", 2)
-            self.say(event, message.partition(), message.offset(), producer, number)
+            self.emit(event, message.partition(), message.offset(), producer, number)
 
     def read(self):
-        """Reads every partition from its start. An offset that the log does not have is an error."""
+        """Consumes every partition from the beginning. An out-of-range offset is an error."""
         consumer = Consumer({"group.id": "none", "enable.auto.commit": False, "auto.offset.reset": "error",
                              "fetch.wait.max.ms": 200, **self.settings})
         consumer.assign([TopicPartition(self.topic, p, 0) for p in range(self.partitions)])
         while self.reading.is_set():
-            self.say_records("read", consumer.consume(500, timeout=0.2))
+            self.emit_records("read", consumer.consume(500, timeout=0.2))
         consumer.close()
 
     def read_as_member(self):
-        is_classic = self.settings.get("group.protocol") != "consumer"  # in the other protocol, the broker has the timeouts
+        is_classic = self.settings.get("group.protocol") != "consumer"  # with KIP-848, the timeouts are broker configs
         timeouts = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500} if is_classic else {}
         consumer = Consumer({"group.id": self.options["group"], "enable.auto.commit": False,
                              "auto.offset.reset": "earliest", "fetch.wait.max.ms": 200, **timeouts, **self.settings})
-        consumer.subscribe([self.topic], on_assign=lambda _, added: [self.say("assigned", p.partition) for p in added])
+        consumer.subscribe([self.topic], on_assign=lambda _, added: [self.emit("assigned", p.partition) for p in added])
         while self.reading.is_set():
             messages = consumer.consume(500, timeout=0.2)
-            self.say_records("processed", messages)
+            self.emit_records("processed", messages)
             offsets = {m.partition(): m.offset() + 1 for m in messages if not m.error()}
             if not offsets:
                 continue
             try:
-                answers = consumer.commit(offsets=[TopicPartition(self.topic, p, o) for p, o in offsets.items()],
+                results = consumer.commit(offsets=[TopicPartition(self.topic, p, o) for p, o in offsets.items()],
                                           asynchronous=False)
             except KafkaException:
                 continue  # the next owner reads these records again
-            for answer in answers:
-                if not answer.error:
-                    self.say("committed", answer.partition, answer.offset)
+            for result in results:
+                if not result.error:
+                    self.emit("committed", result.partition, result.offset)
         consumer.close()
 
 

@@ -5,10 +5,10 @@
 #include "cli/commands.h"
 #include "cli/secure_node.h"
 
-// It formats directories, as another command does.
+// Stub: the real implementation formats directories, which depends on another subcommand.
 moldau::result<moldau::cli::SecureNode, std::string> moldau::cli::prepare_secure_node(const std::string&,
                                                                                       const std::vector<std::string>&) {
-  return fail(std::string("--secure needs the whole program: run moldau server --secure"));
+  return fail(std::string("--secure requires the full binary: run moldau server --secure"));
 }
 
 int main(int argc, char** argv) {

@@ -1,5 +1,5 @@
-// provider.js PORT KEY_ID CLIENT...: an OpenID provider on 127.0.0.1 that gives each client CLIENT with the secret CLIENT-secret
-// access tokens for Kafka, signed with a new key. Prints `ready`.
+// provider.js PORT KEY_ID CLIENT...: an OpenID provider on 127.0.0.1 that issues Kafka access tokens, signed with a
+// freshly generated key. Each CLIENT authenticates with the secret CLIENT-secret. Prints `ready`.
 import crypto from 'node:crypto';
 import Provider from 'oidc-provider';
 

@@ -1,5 +1,5 @@
-// Changes classes of Apache Kafka as they are loaded, so that its test kits start Moldau where they would start Kafka.
-// No test is changed. README.md lists what the tests see differently.
+// A Java agent that instruments Apache Kafka's classes at load time, so that its test kits start Moldau instead of
+// Kafka. The tests themselves are unmodified. README.md lists the differences that they can observe.
 package moldau;
 
 import java.io.ByteArrayInputStream;
@@ -10,7 +10,7 @@ import java.util.*;
 import javassist.*;
 
 public final class Agent implements ClassFileTransformer {
-    /** Classes whose objects can get a stand-in (StandIn.attach). */
+    /** Classes whose instances can delegate to a stand-in (StandIn.attach). */
     private static final Set<String> REPLACEABLE = Set.of(
         "kafka.server.BrokerServer", "kafka.server.ControllerServer", "kafka.server.SharedServer", "kafka.server.KafkaApis",
         "kafka.server.ReplicaManager", "kafka.cluster.Partition", "kafka.network.SocketServer", "kafka.raft.KafkaRaftManager",
@@ -19,8 +19,8 @@ public final class Agent implements ClassFileTransformer {
         "org.apache.kafka.common.security.authenticator.CredentialCache",
         "org.apache.kafka.common.security.authenticator.CredentialCache$Cache",
         "org.apache.kafka.common.security.token.delegation.internals.DelegationTokenCache", "com.yammer.metrics.core.Meter");
-    /** Methods of the three servers that only return what their constructors were given. */
-    private static final Set<String> KEPT = Set.of("config", "clusterId", "sharedServer", "metaPropsEnsemble", "socketFactory",
+    /** Methods of the three server classes that are not intercepted: mostly getters for constructor arguments. */
+    private static final Set<String> PASS_THROUGH = Set.of("config", "clusterId", "sharedServer", "metaPropsEnsemble", "socketFactory",
         "controllerQuorumVotersFuture", "socketServerFirstBoundPortFuture", "brokerConfig", "controllerConfig",
         "stopForBroker", "stopForController");
 
@@ -33,9 +33,9 @@ public final class Agent implements ClassFileTransformer {
                  "$2 = moldau.Node.withPort($2);", null),
         new Edit("org.apache.kafka.common.test.KafkaClusterTestKit", "startup", null, "moldau.Node.awaitRegistered($0.controllers);"),
         new Edit("org.apache.kafka.common.test.KafkaClusterTestKit", "close", "moldau.Node.killAll($0.controllers, $0.brokers);", null),
-        // Admin.close() sometimes drops the call just before it (findings/kafka-admin-close-drops-a-call.sh).
+        // Admin.close() sometimes drops the preceding call (findings/kafka-admin-close-drops-a-call.sh).
         new Edit("org.apache.kafka.clients.admin.KafkaAdminClient$AdminClientRunnable", "threadShouldExit", "$0.drainNewCalls();", null),
-        // The kits switch on versions that Kafka has not released. Moldau has only the released ones.
+        // The test kits enable unreleased versions. Moldau supports only released versions.
         new Edit("org.apache.kafka.server.common.MetadataVersion", "latestTesting", null, RETURN_RELEASED),
         new Edit("org.apache.kafka.common.test.api.ClusterConfig", "metadataVersion", null, RETURN_RELEASED),
         new Edit("org.apache.kafka.common.message.ApiMessageType", "highestSupportedVersion", "$1 = false;", null),
@@ -46,7 +46,7 @@ public final class Agent implements ClassFileTransformer {
 
     static synchronized void beginTest() { rsaKeysInTest = 0; }
 
-    /** Tests share their keys, which would take most of their time to make. The keys of one test all differ. */
+    /** Reuses keys across tests, since key generation would dominate their run time. Keys within a test are distinct. */
     public static synchronized KeyPair rsaKeys() throws GeneralSecurityException {
         if (rsaKeysInTest == RSA_KEYS.size()) {
             KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
@@ -86,7 +86,7 @@ public final class Agent implements ClassFileTransformer {
         boolean isServer = type.getPackageName().equals("kafka.server") && name.endsWith("Server");
         for (CtMethod method : type.getDeclaredMethods()) {
             if (!Modifier.isPublic(method.getModifiers()) || Modifier.isStatic(method.getModifiers())) continue;
-            if (method.getName().contains("$") || isServer && KEPT.contains(method.getName())) continue;
+            if (method.getName().contains("$") || isServer && PASS_THROUGH.contains(method.getName())) continue;
             method.insertBefore("if (standIn != null) return ($r) moldau.StandIn.call(standIn, \"%s\", \"%s\", $args, $type);"
                 .formatted(name, method.getName()));
         }

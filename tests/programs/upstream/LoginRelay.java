@@ -1,4 +1,5 @@
-// LoginRelay: accepts plaintext connections, logs in for each with SASL/PLAIN, and then copies its bytes both ways.
+// LoginRelay: accepts plaintext connections, authenticates each to the node with SASL/PLAIN, and then proxies bytes in
+// both directions.
 package moldau;
 
 import java.io.*;
@@ -45,7 +46,7 @@ final class LoginRelay {
         }
     }
 
-    /** Waits for its threads, because the kits fail a test that leaves one. */
+    /** Waits for its threads, because the test kits fail any test that leaks a thread. */
     void close() {
         try {
             threads.shutdown();

@@ -1,5 +1,5 @@
-// Node: the process of Moldau that takes the place of one SharedServer, which is a broker, a controller or both.
-// It is observed only through its HTTP port and its files, so that no test's ACLs, quotas or connection limits are touched.
+// Node: the Moldau process that replaces one SharedServer (a broker, a controller, or both). It is observed only
+// through its HTTP port and its files, so as not to interfere with a test's ACLs, quotas or connection limits.
 package moldau;
 
 import java.io.*;
@@ -20,15 +20,15 @@ import org.apache.kafka.image.*;
 import org.apache.kafka.metadata.*;
 
 public final class Node {
-    private static final long TIMEOUT_SECONDS = 120;  // of a start or a stop
+    private static final long TIMEOUT_SECONDS = 120;  // for startup or shutdown
     private static final int KILLED = 128 + 9;
-    // Below the ports that the kernel gives to outgoing connections. The network namespace is this JVM's alone.
+    // Below the ephemeral port range. This JVM has its own network namespace.
     private static final int FIRST_PORT = 10_000, PORTS = 20_000;
     private static final AtomicInteger PORTS_USED = new AtomicInteger();
     private static final Map<SharedServer, Node> NODES = new ConcurrentHashMap<>();
 
-    /** Of the current test: where the nodes' files go, their shards, whether one was started, and how one has crashed (or null). */
-    static volatile Path folder;
+    /** Per-test state: the output directory, the shard count, whether any node was started, and the crash reason (or null). */
+    static volatile Path outputDir;
     static volatile int shards;
     static volatile boolean wasStarted;
     static volatile String crash;
@@ -56,8 +56,8 @@ public final class Node {
         return address.getPort() != 0 ? address : new InetSocketAddress(address.getAddress(), newPort());
     }
 
-    /** Takes over the ports that the kit has reserved. Listeners without one get a new port. */
-    synchronized void takePorts() throws IOException {
+    /** Takes over the ports reserved by the test kit. Other listeners get a new port. */
+    synchronized void claimPorts() throws IOException {
         if (!ports.isEmpty()) return;
         for (Endpoint listener : scala.jdk.javaapi.CollectionConverters.asJava(config.listeners())) {
             try (ServerSocketChannel socket =
@@ -67,18 +67,18 @@ public final class Node {
         }
     }
 
-    boolean has(String role) { return roles.contains(role) && process.isAlive(); }
+    boolean hasRole(String role) { return roles.contains(role) && process.isAlive(); }
 
-    /** The kits start and stop the two roles of a node separately. A process changes its roles by a restart. */
-    synchronized void run(Set<String> wanted) throws Exception {
-        if (wanted.equals(roles) && (process == null || process.isAlive())) return;
+    /** The test kits start and stop a node's two roles separately. Changing roles requires a process restart. */
+    synchronized void run(Set<String> newRoles) throws Exception {
+        if (newRoles.equals(roles) && (process == null || process.isAlive())) return;
         stop(false);
-        if (wanted.isEmpty()) return;
-        takePorts();
+        if (newRoles.isEmpty()) return;
+        claimPorts();
         if (process == null) writeDirectoryIds();
-        Properties settings = Settings.of(this, wanted, relays);
+        Properties settings = Settings.of(this, newRoles, relays);
         settings.put("moldau.http.listener", "127.0.0.1:" + httpPort);
-        Path file = folder.resolve("node-" + config.nodeId() + ".properties");
+        Path file = outputDir.resolve("node-" + config.nodeId() + ".properties");
         try (OutputStream out = Files.newOutputStream(file)) {
             settings.store(out, null);
         }
@@ -86,11 +86,11 @@ public final class Node {
             .redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()));
         builder.environment().put("KRB5_CONFIG", System.getProperty("java.security.krb5.conf", "/dev/null"));
         process = builder.start();
-        roles = wanted;
+        roles = newRoles;
         wasStarted = true;
     }
 
-    /** A kit formats with random ids, and gives Kafka other ones in memory, which its tests then expect. */
+    /** The test kit formats with random directory ids but passes different ids to Kafka in memory; tests expect the latter. */
     private void writeDirectoryIds() throws IOException {
         for (var directory : shared.metaPropsEnsemble().logDirProps().entrySet()) {
             Path file = Path.of(directory.getKey(), "meta.properties");
@@ -99,19 +99,19 @@ public final class Node {
         }
     }
 
-    /** Waits until `path` (/health or /ready) says so. */
+    /** Waits until `path` (/health or /ready) returns HTTP 200. */
     void await(String path) throws Exception {
         Process started = process;
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (get(path) == null) {
             if (started.waitFor(20, TimeUnit.MILLISECONDS) || System.nanoTime() > deadline) {
-                List<String> said = Files.readAllLines(log());
-                throw new IllegalStateException("the node does not start: " + said.get(said.size() - 1));
+                List<String> logLines = Files.readAllLines(log());
+                throw new IllegalStateException("node failed to start: " + logLines.get(logLines.size() - 1));
             }
         }
     }
 
-    /** Controllers register in the background, as Kafka's do. Some tests take for granted that the brokers are slower. */
+    /** Controllers register in the background, as Kafka's do. Some tests assume that this finishes before broker startup does. */
     public static void awaitRegistered(Map<Integer, ControllerServer> controllers) throws Exception {
         for (ControllerServer controller : controllers.values()) of(controller.sharedServer()).await("/ready");
     }
@@ -124,16 +124,16 @@ public final class Node {
         if (!roles.isEmpty()) {
             roles = Set.of();
             if (kill) process.destroyForcibly(); else process.destroy();
-            boolean hasEnded = process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
+            boolean exited = process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             int code = process.destroyForcibly().waitFor();
-            if (!hasEnded) crash = "node " + config.nodeId() + " does not stop";
-            else if (code > 128 && code != KILLED) crash = "node " + config.nodeId() + " has ended with signal " + (code - 128);
+            if (!exited) crash = "node " + config.nodeId() + " failed to shut down";
+            else if (code > 128 && code != KILLED) crash = "node " + config.nodeId() + " was terminated by signal " + (code - 128);
         }
         relays.forEach(LoginRelay::close);
         relays.clear();
     }
 
-    /** Ends a kit's cluster. One after the other, combined nodes would wait for a quorum that is gone. */
+    /** Kills a test kit's cluster. If shut down one by one, combined nodes would wait for a quorum that no longer exists. */
     public static void killAll(Map<Integer, ControllerServer> controllers, Map<Integer, BrokerServer> brokers) throws InterruptedException {
         for (BrokerServer broker : brokers.values()) of(broker.sharedServer()).stop(true);
         for (ControllerServer controller : controllers.values()) of(controller.sharedServer()).stop(true);
@@ -144,9 +144,9 @@ public final class Node {
         NODES.clear();
     }
 
-    private Path log() { return folder.resolve("node-" + config.nodeId() + ".log"); }
+    private Path log() { return outputDir.resolve("node-" + config.nodeId() + ".log"); }
 
-    /** Returns the body, or null unless the status is 200. HttpURLConnection would leave a thread, which fails a test. */
+    /** Returns the response, or null unless the status is 200. HttpURLConnection would leak a thread and fail the test. */
     private String get(String path) {
         try (Socket socket = new Socket("127.0.0.1", httpPort)) {
             socket.getOutputStream().write(("GET " + path + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n").getBytes());
@@ -172,7 +172,7 @@ public final class Node {
         return uncleanElections;
     }
 
-    /** Returns what the node has applied: Kafka's code replays the node's own metadata log up to there. */
+    /** Returns the node's metadata image, by replaying its metadata log with Kafka's code up to the last applied offset. */
     MetadataImage image() throws IOException {
         long applied = metadataOffset();
         synchronized (ports) {
@@ -194,7 +194,7 @@ public final class Node {
                     }
                 }
             }
-            if (next <= applied) throw new IllegalStateException("the metadata log lacks offset " + next);
+            if (next <= applied) throw new IllegalStateException("the metadata log is missing offset " + next);
             return image = delta.apply(new MetadataProvenance(applied, 0, 0, true));
         }
     }

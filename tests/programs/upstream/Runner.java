@@ -1,8 +1,8 @@
-// Runs Kafka's tests on command, one at a time. A test's name is CLASS.METHOD, or CLASS.METHOD[N] for the Nth invocation of a
-// template. Commands and replies are lines, with tabs between their fields:
-//   list FOLDER JAR...   the names of all tests in these jars that start a cluster, and then an empty line
-//   run FOLDER NAME      OUTCOME DETAIL; the outcome is passed, failed, skipped, internals or crashed
-// All output of the tests and their nodes goes to FOLDER. After a test that has left threads, DETAIL is followed by "restart".
+// Runs Kafka's tests on request, one at a time. A test's name is CLASS.METHOD, or CLASS.METHOD[N] for the Nth
+// invocation of a template. Commands and responses are lines of tab-separated fields:
+//   list DIR JAR...   the names of all tests in these jars that start a cluster, followed by an empty line
+//   run DIR NAME      OUTCOME DETAIL; the outcome is passed, failed, skipped, internals or crashed
+// All test and node output goes to DIR. If a test leaked threads, DETAIL is followed by "restart".
 package moldau;
 
 import static org.junit.platform.engine.discovery.DiscoverySelectors.*;
@@ -26,7 +26,7 @@ public final class Runner {
     private static final Launcher LAUNCHER = LauncherFactory.create();
     private static volatile boolean isListing;
 
-    /** JUnit knows a template's invocations only once it runs it. So a listing runs everything, and skips each test. */
+    /** JUnit discovers a template's invocations only by running it, so listing runs everything but skips each test. */
     public static final class Listing implements ExecutionCondition {
         @Override
         public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
@@ -37,17 +37,17 @@ public final class Runner {
     }
 
     public static void main(String[] arguments) throws Exception {
-        PrintStream replies = System.out, errors = System.err;
+        PrintStream responses = System.out, errors = System.err;
         BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
         System.setIn(InputStream.nullInputStream());
         for (String line; (line = commands.readLine()) != null;) {
-            List<String> words = List.of(line.split("\t"));
-            Node.folder = Path.of(words.get(1));
-            try (PrintStream output = new PrintStream(Node.folder.resolve("test.log").toFile())) {
+            List<String> fields = List.of(line.split("\t"));
+            Node.outputDir = Path.of(fields.get(1));
+            try (PrintStream output = new PrintStream(Node.outputDir.resolve("test.log").toFile())) {
                 System.setOut(output);
                 System.setErr(output);
-                isListing = words.get(0).equals("list");
-                replies.println(isListing ? list(words.subList(2, words.size())) : run(words.get(2), output));
+                isListing = fields.get(0).equals("list");
+                responses.println(isListing ? list(fields.subList(2, fields.size())) : run(fields.get(2), output));
             } catch (Throwable error) {
                 error.printStackTrace(errors);
                 break;
@@ -80,7 +80,7 @@ public final class Runner {
                     if (java.lang.reflect.Modifier.isAbstract(type.getModifiers())) continue;
                     String code = new String(jar.getInputStream(entry).readAllBytes(), StandardCharsets.ISO_8859_1);
                     boolean startsClusters = kafka.server.QuorumTestHarness.class.isAssignableFrom(type) || code.contains("KafkaClusterTestKit$Builder");
-                    // Some other classes cannot be linked: they need the tests of Kafka Connect.
+                    // Some other classes cannot be linked, because they depend on Kafka Connect's test classes.
                     if (!startsClusters && !code.contains("org/apache/kafka/common/test/") && type.getSuperclass() == Object.class) continue;
                     for (Method method : testsOf(type))
                         if (startsClusters || Arrays.stream(method.getAnnotations()).anyMatch(each -> each.annotationType().getSimpleName().startsWith("ClusterTe")))
@@ -114,9 +114,9 @@ public final class Runner {
         DiscoverySelector selector = selectMethod(type, method);
 
         Agent.beginTest();
-        // Some tests let a tool exit, and count on what an earlier test has installed here.
+        // Some tests let a tool exit, relying on an exit procedure installed by an earlier test.
         Exit.setExitProcedure((code, message) -> { throw new IllegalStateException("exit with code " + code); });
-        Node.shards = type.getSimpleName().equals("FetchRequestTest") ? 1 : 2;  // README.md says why
+        Node.shards = type.getSimpleName().equals("FetchRequestTest") ? 1 : 2;  // see README.md
         Node.wasStarted = false;
         Node.crash = StandIn.NeedsInternals.first = null;
         List<String> outcomes = new ArrayList<>();
@@ -132,9 +132,9 @@ public final class Runner {
         String outcome = Node.crash != null ? "crashed\t" + Node.crash
             : StandIn.NeedsInternals.first != null ? "internals\t" + StandIn.NeedsInternals.first
             : outcomes.isEmpty() ? "skipped\tit did not run" : outcomes.get(0);
-        boolean hasLeftThreads = Thread.getAllStackTraces().keySet().stream()
+        boolean leakedThreads = Thread.getAllStackTraces().keySet().stream()
             .anyMatch(thread -> thread.getName().matches(".*(kafka-|consumer_|StreamThread|event-handler|executor-|-reaper).*"));
-        return outcome + (hasLeftThreads ? "\trestart" : "");
+        return outcome + (leakedThreads ? "\trestart" : "");
     }
 
     private static String summary(Throwable error) {

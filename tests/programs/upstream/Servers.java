@@ -1,5 +1,5 @@
-// The stand-ins of BrokerServer, ControllerServer and those of their parts that tests use to wait for something. Each method
-// has the name of the one that it replaces, and reports what the node really does.
+// Stand-ins for BrokerServer, ControllerServer and the components that tests poll while waiting for a condition. Each
+// method is named after the method it replaces, and reports the node's actual state.
 package moldau;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
@@ -45,12 +45,12 @@ public final class Servers {
 
         Server(Node node) { this.node = node; }
 
-        void start(String awaited) throws Exception {
+        void start(String probePath) throws Exception {
             StandIn.attach(node.shared, new Object() {
-                Object loader() { return new Object() { long lastAppliedOffset() { return node.has("broker") ? node.metadataOffset() : Long.MAX_VALUE; } }; }
+                Object loader() { return new Object() { long lastAppliedOffset() { return node.hasRole("broker") ? node.metadataOffset() : Long.MAX_VALUE; } }; }
             });
             node.run(new TreeSet<>(node.config.getList("process.roles")));
-            node.await(awaited);
+            node.await(probePath);
         }
 
         int boundPort(ListenerName listener) {
@@ -76,12 +76,12 @@ public final class Servers {
 
         void startup() throws Exception { start("/ready"); }
         void shutdown() throws Exception {
-            node.run(node.has("controller") ? Set.of("controller") : Set.of());
-            if (node.has("controller")) node.await("/health");  // before that, SIGTERM would kill it
+            node.run(node.hasRole("controller") ? Set.of("controller") : Set.of());
+            if (node.hasRole("controller")) node.await("/health");  // until then, SIGTERM would cause an unclean shutdown
         }
         void shutdown(Duration timeout) throws Exception { shutdown(); }
-        void awaitShutdown() throws InterruptedException { if (node.has("broker")) node.awaitExit(); }
-        boolean isShutdown() { return !node.has("broker"); }
+        void awaitShutdown() throws InterruptedException { if (node.hasRole("broker")) node.awaitExit(); }
+        boolean isShutdown() { return !node.hasRole("broker"); }
         BrokerState brokerState() { return isShutdown() ? BrokerState.NOT_RUNNING : BrokerState.RUNNING; }
 
         KRaftMetadataCache metadataCache() throws IOException {
@@ -108,7 +108,7 @@ public final class Servers {
 
         Object groupCoordinator() {
             return new Object() {
-                Map<String, String> groupMetadataTopicConfigs() {  // with which the kits create __consumer_offsets
+                Map<String, String> groupMetadataTopicConfigs() {  // used by the test kits to create __consumer_offsets
                     return Map.of("cleanup.policy", "compact", "compression.type", "producer",
                                   "segment.bytes", node.config.getInt("offsets.topic.segment.bytes").toString());
                 }
@@ -170,7 +170,7 @@ public final class Servers {
             String[] labels = {"topic=\"" + partition.topic() + "\"", "partition=\"" + partition.partition() + "\""};
             Supplier<Optional<File>> directory = () -> node.config.logDirs().stream()
                 .map(in -> new File(in, partition.toString()).getAbsoluteFile()).filter(File::exists).findFirst();
-            // Kafka remembers the logs of a broker that has stopped.
+            // Kafka's LogManager still returns its logs after the broker has shut down.
             return (isShutdown() ? directory.get() : node.metric("moldau_log_end_offset", labels)).map(exists -> StandIn.as(UnifiedLog.class, new Object() {
                 long logStartOffset() { return node.metric("moldau_log_start_offset", labels).orElseThrow(); }
                 long logEndOffset() { return node.metric("moldau_log_end_offset", labels).orElseThrow(); }
@@ -191,7 +191,7 @@ public final class Servers {
         }
 
         void startup() throws Exception {
-            node.takePorts();
+            node.claimPorts();
             server.socketServerFirstBoundPortFuture().complete(node.ports.get(node.config.controllerListenerNames().get(0)));
             start("/health");  // as with Kafka, there may be no leader yet
             var name = new MetricName("kafka.controller", "ControllerStats", "UncleanLeaderElectionsPerSec");
@@ -230,7 +230,7 @@ public final class Servers {
         }
     }
 
-    /** An Authorizer. The kits write only to that of the active controller. */
+    /** Stand-in for an Authorizer. The test kits modify ACLs only on the active controller. */
     private record Acls(Node node) {
         List<AclBinding> acls(AclBindingFilter filter) throws IOException {
             return node.image().acls().acls().values().stream().map(acl -> acl.toBinding()).filter(filter::matches).toList();

@@ -1,5 +1,5 @@
-// Turns the configuration that a kit has made for a node into Moldau's server.properties. It adds what Kafka gets from
-// the JVM that it shares with the test: ports, the voters' addresses, and the JAAS file. README.md lists the other changes.
+// Converts the test kit's node config into Moldau's server.properties. Adds the information that Kafka obtains by
+// sharing a JVM with the test: ports, voter addresses, and the JAAS file. README.md lists the other changes.
 package moldau;
 
 import java.net.InetAddress;
@@ -18,10 +18,10 @@ final class Settings {
     /** Starts the relays that these settings rely on, and adds them to `relays`. */
     static Properties of(Node node, Set<String> roles, List<LoginRelay> relays) throws Exception {
         Properties settings = new Properties();
-        node.config.originals().forEach((key, value) -> { if (value != null) settings.put(key, text(value)); });
+        node.config.originals().forEach((key, value) -> { if (value != null) settings.put(key, stringify(value)); });
         settings.put("process.roles", String.join(",", roles));
         if (!settings.containsKey("log.dir")) settings.putIfAbsent("log.dirs", node.config.metadataLogDir());  // not /tmp/kafka-logs
-        if (settings.remove("group.share.persister.class.name", ""))  // Moldau always stores the state of share groups
+        if (settings.remove("group.share.persister.class.name", ""))  // Moldau always persists share group state
             for (String key : List.of("replication.factor", "min.isr", "num.partitions"))
                 settings.putIfAbsent("share.coordinator.state.topic." + key, "1");
         String voters = node.shared.controllerQuorumVotersFuture().get().entrySet().stream()
@@ -43,14 +43,14 @@ final class Settings {
 
         Set<String> names = new HashSet<>(node.ports.keySet());
         names.addAll(node.config.controllerListenerNames());
-        for (String name : names) addLogins(settings, name.toLowerCase(Locale.ROOT));
+        for (String name : names) addJaasConfigs(settings, name.toLowerCase(Locale.ROOT));
         for (String key : new TreeSet<>(settings.stringPropertyNames()))
             for (String value : settings.getProperty(key).split(","))
-                if (isClassOfTests(value.trim())) throw new StandIn.NeedsInternals("a class of its own in " + key);
+                if (isTestClass(value.trim())) throw new StandIn.NeedsInternals("a custom class in " + key);
         return settings;
     }
 
-    private static String text(Object value) {
+    private static String stringify(Object value) {
         if (value instanceof Password password) return password.value();
         if (value instanceof Class<?> type) return type.getName();
         return value instanceof List ? ConfigDef.convertToString(value, ConfigDef.Type.LIST) : value.toString();
@@ -63,13 +63,13 @@ final class Settings {
             .collect(Collectors.joining(","));
     }
 
-    private static boolean isClassOfTests(String name) {
+    private static boolean isTestClass(String name) {
         var file = name.matches("\\w+(\\.[\\w$]+)+") ? ClassLoader.getSystemResource(name.replace('.', '/') + ".class") : null;
         return file != null && file.getPath().matches(".*-test(-fixtures)?\\.jar!.*");
     }
 
-    /** Moves the JAAS file's entries for a listener to the keys that mean the same (KIP-226). */
-    private static void addLogins(Properties settings, String listener) {
+    /** Converts a listener's JAAS file entries to the equivalent sasl.jaas.config keys (KIP-226). */
+    private static void addJaasConfigs(Properties settings, String listener) {
         if (System.getProperty("java.security.auth.login.config") == null) return;
         AppConfigurationEntry[] entries = Configuration.getConfiguration().getAppConfigurationEntry(listener + ".KafkaServer");
         if (entries == null) entries = Configuration.getConfiguration().getAppConfigurationEntry("KafkaServer");
@@ -85,9 +85,9 @@ final class Settings {
     }
 
     /**
-     * The tests of authorization tell users apart by their plaintext listeners, with a class of their own. Here that class
-     * only names each listener's user: a super user stays anonymous, and a client's listener gets a relay that logs in.
-     * If neither is possible, the setting stays.
+     * The authorization tests use a custom principal builder that maps each plaintext listener to a user. Here it only
+     * supplies that mapping: a super user's listener stays anonymous, and a client listener gets an authenticating
+     * relay. If neither is possible, principal.builder.class is left in place.
      */
     private static void replacePrincipalBuilder(Node node, Properties settings, List<Endpoint> listeners, Map<String, Integer> bound,
                                                 List<LoginRelay> relays) throws Exception {

@@ -1,5 +1,5 @@
-// A stand-in is any object that takes the calls of an object of Kafka, by the methods' names. What it lacks ends the test
-// as one that needs Kafka's internals.
+// A stand-in is any object that handles calls on behalf of a Kafka object, dispatched by method name. Calling a method
+// that it does not implement aborts the test with the outcome "needs internals".
 package moldau;
 
 import java.lang.invoke.MethodType;
@@ -7,14 +7,14 @@ import java.lang.reflect.*;
 import org.objenesis.ObjenesisHelper;
 
 public final class StandIn {
-    /** An Error, because the kits try again after an Exception or an AssertionError. */
+    /** An Error, because the test kits retry after an Exception or an AssertionError. */
     static final class NeedsInternals extends Error {
-        /** What the current test has missed first, even if it has caught the error; or null. */
+        /** The first missing feature that the current test hit, even if it caught the error; null if none. */
         static volatile String first;
 
-        NeedsInternals(String what) {
-            super(what);
-            if (first == null) first = what;
+        NeedsInternals(String feature) {
+            super(feature);
+            if (first == null) first = feature;
         }
     }
 
@@ -35,16 +35,16 @@ public final class StandIn {
         }
     }
 
-    /** A result that is not of the type `returned` becomes the stand-in of one. */
-    public static Object call(Object standIn, String type, String name, Object[] arguments, Class<?> returned) throws Throwable {
+    /** Dispatches a call. A result that is not an instance of `returnType` is wrapped as a stand-in for that type. */
+    public static Object call(Object standIn, String type, String name, Object[] arguments, Class<?> returnType) throws Throwable {
         for (Class<?> each = standIn.getClass(); each != null; each = each.getSuperclass()) {
             for (Method method : each.getDeclaredMethods()) {
                 if (!method.getName().equals(name) || method.getParameterCount() != arguments.length) continue;
                 try {
                     method.setAccessible(true);
                     Object result = method.invoke(standIn, arguments);
-                    boolean fits = result == null || MethodType.methodType(returned).wrap().returnType().isInstance(result);
-                    return fits ? result : as(returned, result);
+                    boolean fits = result == null || MethodType.methodType(returnType).wrap().returnType().isInstance(result);
+                    return fits ? result : as(returnType, result);
                 } catch (InvocationTargetException error) {
                     throw error.getCause();
                 }

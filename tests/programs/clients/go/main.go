@@ -1,4 +1,5 @@
-// Command line for franz-go, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
+// Command-line wrapper for franz-go, with the same two commands as the other test clients: see
+// tests/programs/clients/README.md.
 package main
 
 import (
@@ -60,22 +61,22 @@ var codecs = map[string]kgo.CompressionCodec{
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-// partitioned uses the record's partition if it has one, and otherwise the partition that Kafka's Java client would choose.
-func partitioned() kgo.Partitioner {
+// newPartitioner uses the record's partition if it has one, and otherwise the partition that Kafka's Java client would choose.
+func newPartitioner() kgo.Partitioner {
 	sticky := kgo.StickyKeyPartitioner(nil)
 	return kgo.BasicConsistentPartitioner(func(topic string) func(*kgo.Record, int) int {
-		chosen := sticky.ForTopic(topic)
+		fallback := sticky.ForTopic(topic)
 		return func(r *kgo.Record, n int) int {
 			if r.Partition >= 0 {
 				return int(r.Partition)
 			}
-			return chosen.Partition(r, n)
+			return fallback.Partition(r, n)
 		}
 	})
 }
 
-// connected returns the options that all clients need: where the brokers are, and how to reach them.
-func connected(o options) []kgo.Opt {
+// connectionOpts returns the options shared by producers and consumers: bootstrap servers, TLS and SASL.
+func connectionOpts(o options) []kgo.Opt {
 	opts := []kgo.Opt{kgo.SeedBrokers(o.Bootstrap)}
 	s := o.Security
 	if strings.HasSuffix(s.Protocol, "SSL") {
@@ -84,9 +85,9 @@ func connected(o options) []kgo.Opt {
 		must(err)
 		config.RootCAs.AppendCertsFromPEM(ca)
 		if s.Certificate != "" {
-			own, err := tls.LoadX509KeyPair(s.Certificate, s.Key)
+			cert, err := tls.LoadX509KeyPair(s.Certificate, s.Key)
 			must(err)
-			config.Certificates = []tls.Certificate{own}
+			config.Certificates = []tls.Certificate{cert}
 		}
 		opts = append(opts, kgo.DialTLSConfig(config))
 	}
@@ -104,7 +105,7 @@ func connected(o options) []kgo.Opt {
 }
 
 func produce(o options) {
-	opts := append(connected(o), kgo.ProducerBatchCompression(codecs[o.Codec]), kgo.RecordPartitioner(partitioned()),
+	opts := append(connectionOpts(o), kgo.ProducerBatchCompression(codecs[o.Codec]), kgo.RecordPartitioner(newPartitioner()),
 		kgo.ProducerLinger(20 * time.Millisecond), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchMaxBytes(16<<20))
 	switch o.Acks {
 	case "0":
@@ -124,21 +125,21 @@ func produce(o options) {
 	for lines.Scan() {
 		var r record
 		must(json.Unmarshal(lines.Bytes(), &r))
-		made := &kgo.Record{Topic: o.Topic, Key: r.Key, Value: r.Value, Partition: -1}
+		rec := &kgo.Record{Topic: o.Topic, Key: r.Key, Value: r.Value, Partition: -1}
 		if r.Partition != nil {
-			made.Partition = *r.Partition
+			rec.Partition = *r.Partition
 		}
 		if r.Timestamp != 0 {
-			made.Timestamp = time.UnixMilli(r.Timestamp)
+			rec.Timestamp = time.UnixMilli(r.Timestamp)
 		}
 		for _, h := range r.Headers {
 			var value []byte
 			if h[1] != nil {
 				must(json.Unmarshal([]byte(`"`+*h[1]+`"`), &value))
 			}
-			made.Headers = append(made.Headers, kgo.RecordHeader{Key: *h[0], Value: value})
+			rec.Headers = append(rec.Headers, kgo.RecordHeader{Key: *h[0], Value: value})
 		}
-		records = append(records, made)
+		records = append(records, rec)
 	}
 	for _, result := range client.ProduceSync(context.Background(), records...) {
 		must(result.Err)
@@ -149,7 +150,7 @@ func produce(o options) {
 }
 
 func consume(o options) {
-	opts := append(connected(o), kgo.ConsumeTopics(o.Topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	opts := append(connectionOpts(o), kgo.ConsumeTopics(o.Topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if o.Group != "" {
 		opts = append(opts, kgo.ConsumerGroup(o.Group), kgo.DisableAutoCommit())
 	}
@@ -159,12 +160,12 @@ func consume(o options) {
 	defer cancel()
 	out := bufio.NewWriter(os.Stdout)
 	defer out.Flush()
-	var taken []*kgo.Record
-	for len(taken) < o.Count && context.Err() == nil {
-		fetches := client.PollRecords(context, o.Count-len(taken))
-		taken = append(taken, fetches.Records()...)
+	var records []*kgo.Record
+	for len(records) < o.Count && context.Err() == nil {
+		fetches := client.PollRecords(context, o.Count-len(records))
+		records = append(records, fetches.Records()...)
 	}
-	for _, r := range taken {
+	for _, r := range records {
 		headers := [][2]any{}
 		for _, h := range r.Headers {
 			headers = append(headers, [2]any{h.Key, h.Value})
@@ -175,7 +176,7 @@ func consume(o options) {
 		fmt.Fprintf(out, "%s\n", line)
 	}
 	if o.Group != "" {
-		must(client.CommitRecords(context, taken...))
+		must(client.CommitRecords(context, records...))
 	}
 	client.Close()
 }

@@ -25,12 +25,12 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
-/** Prints, as one JSON object, what clients can see of a node: cluster, features, topics with every record and producer, groups with their offsets. */
+/** Prints a node's client-visible state as one JSON object: cluster, features, topics with all records and producers, groups with their offsets. */
 public final class Capture {
     private static final ObjectMapper MAPPER = new ObjectMapper();
     private final Admin admin;
     private final String servers;
-    private final Map<String, KafkaConsumer<byte[], byte[]>> readers = new HashMap<>();
+    private final Map<String, KafkaConsumer<byte[], byte[]>> consumers = new HashMap<>();
 
     private Capture(Admin admin, String servers) {
         this.admin = admin;
@@ -44,28 +44,28 @@ public final class Capture {
             capture.cluster(all);
             capture.topics(all.putArray("topics"));
             capture.groups(all.putArray("groups"));
-            capture.readers.values().forEach(KafkaConsumer::close);
+            capture.consumers.values().forEach(KafkaConsumer::close);
             System.out.println(MAPPER.writeValueAsString(all));
         }
     }
 
-    private void cluster(ObjectNode into) throws Exception {
-        into.put("clusterId", admin.describeCluster().clusterId().get());
+    private void cluster(ObjectNode out) throws Exception {
+        out.put("clusterId", admin.describeCluster().clusterId().get());
         var quorum = admin.describeMetadataQuorum().quorumInfo().get();
-        ObjectNode q = into.putObject("quorum").put("leaderId", quorum.leaderId()).put("leaderEpoch", quorum.leaderEpoch());
+        ObjectNode q = out.putObject("quorum").put("leaderId", quorum.leaderId()).put("leaderEpoch", quorum.leaderEpoch());
         ArrayNode voters = q.putArray("voters");
         quorum.voters().forEach(v -> voters.addObject().put("id", v.replicaId()).put("directoryId", v.replicaDirectoryId().toString()));
-        ObjectNode features = into.putObject("finalizedFeatures");
+        ObjectNode features = out.putObject("finalizedFeatures");
         new TreeMap<>(admin.describeFeatures().featureMetadata().get().finalizedFeatures())
             .forEach((name, level) -> features.put(name, level.maxVersionLevel()));
     }
 
-    private void topics(ArrayNode into) throws Exception {
+    private void topics(ArrayNode out) throws Exception {
         var names = new TreeSet<>(admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get());
-        var described = admin.describeTopics(names).allTopicNames().get();
+        var descriptions = admin.describeTopics(names).allTopicNames().get();
         for (String name : names) {
-            var topic = described.get(name);
-            ObjectNode n = into.addObject().put("name", name).put("topicId", topic.topicId().toString()).put("internal", topic.isInternal());
+            var topic = descriptions.get(name);
+            ObjectNode n = out.addObject().put("name", name).put("topicId", topic.topicId().toString()).put("internal", topic.isInternal());
             ObjectNode configs = n.putObject("configs");
             var resource = new ConfigResource(ConfigResource.Type.TOPIC, name);
             admin.describeConfigs(List.of(resource)).all().get().get(resource).entries().stream()
@@ -83,21 +83,21 @@ public final class Capture {
         }
     }
 
-    private void partition(ObjectNode into, TopicPartition partition) throws Exception {
+    private void partition(ObjectNode out, TopicPartition partition) throws Exception {
         long start = offset(partition, OffsetSpec.earliest(), IsolationLevel.READ_UNCOMMITTED).offset();
         long high = offset(partition, OffsetSpec.latest(), IsolationLevel.READ_UNCOMMITTED).offset();
         long stable = offset(partition, OffsetSpec.latest(), IsolationLevel.READ_COMMITTED).offset();
         var largest = offset(partition, OffsetSpec.maxTimestamp(), IsolationLevel.READ_UNCOMMITTED);
-        into.put("logStartOffset", start).put("highWatermark", high).put("lastStableOffset", stable)
+        out.put("logStartOffset", start).put("highWatermark", high).put("lastStableOffset", stable)
             .put("maxTimestamp", largest.timestamp()).put("maxTimestampOffset", largest.offset());
-        ArrayNode producers = into.putArray("producers");
+        ArrayNode producers = out.putArray("producers");
         admin.describeProducers(List.of(partition)).partitionResult(partition).get().activeProducers().stream()
             .sorted(Comparator.comparingLong(p -> p.producerId()))
             .forEach(p -> producers.addObject().put("producerId", p.producerId()).put("epoch", p.producerEpoch())
                 .put("lastSequence", p.lastSequence()).put("lastTimestamp", p.lastTimestamp())
                 .put("coordinatorEpoch", p.coordinatorEpoch().orElse(-1))
                 .put("currentTransactionStartOffset", p.currentTransactionStartOffset().orElse(-1)));
-        ArrayNode records = into.putArray("records");
+        ArrayNode records = out.putArray("records");
         for (var r : read(partition, start, high, "read_uncommitted")) {
             ObjectNode n = records.addObject().put("offset", r.offset()).put("timestamp", r.timestamp())
                 .put("timestampType", r.timestampType().name).put("leaderEpoch", r.leaderEpoch().orElse(-1));
@@ -108,17 +108,17 @@ public final class Capture {
                 r.headers().forEach(h -> headers.addObject().put("key", h.key()).put("value", h.value()));
             }
         }
-        ArrayNode committed = into.putArray("committedOffsets");
+        ArrayNode committed = out.putArray("committedOffsets");
         read(partition, start, stable, "read_committed").forEach(r -> committed.add(r.offset()));
     }
 
     /** Replaces long keys and values by their size and checksum. */
-    private static void put(ObjectNode into, String name, byte[] bytes) throws Exception {
+    private static void put(ObjectNode out, String name, byte[] bytes) throws Exception {
         if (bytes == null || bytes.length <= 1024) {
-            into.put(name, bytes);
+            out.put(name, bytes);
         } else {
             byte[] digest = java.security.MessageDigest.getInstance("SHA-256").digest(bytes);
-            into.put(name + "Size", bytes.length).put(name + "Sha256", java.util.HexFormat.of().formatHex(digest));
+            out.put(name + "Size", bytes.length).put(name + "Sha256", java.util.HexFormat.of().formatHex(digest));
         }
     }
 
@@ -130,27 +130,27 @@ public final class Capture {
     private List<ConsumerRecord<byte[], byte[]>> read(TopicPartition partition, long from, long to, String isolation) {
         List<ConsumerRecord<byte[], byte[]>> records = new ArrayList<>();
         if (from >= to) return records;
-        var reader = readers.computeIfAbsent(isolation, level -> new KafkaConsumer<>(Map.of("bootstrap.servers", servers, "isolation.level", level,
+        var consumer = consumers.computeIfAbsent(isolation, level -> new KafkaConsumer<>(Map.of("bootstrap.servers", servers, "isolation.level", level,
             "enable.auto.commit", "false", "auto.offset.reset", "none", "allow.auto.create.topics", "false", "fetch.max.wait.ms", "20",
             "exclude.internal.topics", "false"), new ByteArrayDeserializer(), new ByteArrayDeserializer()));
-        reader.assign(List.of(partition));
-        reader.seek(partition, from);
+        consumer.assign(List.of(partition));
+        consumer.seek(partition, from);
         long deadline = System.nanoTime() + 120_000_000_000L;
-        while (reader.position(partition) < to) {
-            reader.poll(Duration.ofMillis(100)).forEach(records::add);
+        while (consumer.position(partition) < to) {
+            consumer.poll(Duration.ofMillis(100)).forEach(records::add);
             if (System.nanoTime() > deadline) {
-                throw new IllegalStateException("reading " + partition + " stopped at " + reader.position(partition) + " of " + to);
+                throw new IllegalStateException("reading " + partition + " stopped at " + consumer.position(partition) + " of " + to);
             }
         }
         records.removeIf(r -> r.offset() >= to);
         return records;
     }
 
-    private void groups(ArrayNode into) throws Exception {
-        var listed = new ArrayList<>(admin.listGroups().all().get());
-        listed.sort(Comparator.comparing(g -> g.groupId()));
-        for (var group : listed) {
-            ObjectNode n = into.addObject().put("groupId", group.groupId()).put("type", group.type().map(Object::toString).orElse(null))
+    private void groups(ArrayNode out) throws Exception {
+        var listings = new ArrayList<>(admin.listGroups().all().get());
+        listings.sort(Comparator.comparing(g -> g.groupId()));
+        for (var group : listings) {
+            ObjectNode n = out.addObject().put("groupId", group.groupId()).put("type", group.type().map(Object::toString).orElse(null))
                 .put("protocol", group.protocol()).put("state", group.groupState().map(Object::toString).orElse(null));
             if (group.type().orElse(null) == GroupType.SHARE) continue;
             try {
@@ -174,7 +174,7 @@ public final class Capture {
         }
     }
 
-    /** The group's offsets. Returns null if `stable` is set and pending transactions contain offsets of the group. */
+    /** The group's offsets. Returns null if `stable` is set and the group has pending transactional offset commits. */
     private ArrayNode offsets(String group, boolean stable) throws Exception {
         ArrayNode all = MAPPER.createArrayNode();
         try {

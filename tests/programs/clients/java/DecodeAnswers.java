@@ -12,26 +12,26 @@ public final class DecodeAnswers {
     public static void main(String[] unused) throws Exception {
         BufferedReader lines = new BufferedReader(new InputStreamReader(System.in));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-            String[] words = line.split(" ");
-            System.out.println(decoded(Short.parseShort(words[0]), Short.parseShort(words[1]), HexFormat.of().parseHex(words[2])));
+            String[] fields = line.split(" ");
+            System.out.println(decode(Short.parseShort(fields[0]), Short.parseShort(fields[1]), HexFormat.of().parseHex(fields[2])));
         }
     }
 
-    private static String decoded(short api, short version, byte[] answer) {
+    private static String decode(short api, short version, byte[] response) {
         try {
             ApiMessageType type = ApiMessageType.fromApiKey(api);
-            ByteBuffer bytes = ByteBuffer.wrap(answer);
+            ByteBuffer bytes = ByteBuffer.wrap(response);
             bytes.position(type.responseHeaderVersion(version) == 1 ? 5 : 4);
             ApiMessage message = type.newResponse();
             message.read(new ByteBufferAccessor(bytes), version);
-            if (bytes.hasRemaining()) return "\"" + bytes.remaining() + " bytes follow the answer\"";
+            if (bytes.hasRemaining()) return "\"" + bytes.remaining() + " trailing bytes after the response\"";
             Class<?> converter = Class.forName(message.getClass().getName() + "JsonConverter");
             for (var method : converter.getMethods()) {
                 if (method.getName().equals("write") && method.getParameterCount() == 2) return ((JsonNode) method.invoke(null, message, version)).toString();
             }
             return "\"no converter\"";
         } catch (ReflectiveOperationException | RuntimeException e) {
-            return "\"not read: " + e.toString().replace("\\", "/").replace("\"", "'").replace("\n", " ") + "\"";
+            return "\"cannot decode: " + e.toString().replace("\\", "/").replace("\"", "'").replace("\n", " ") + "\"";
         }
     }
 }

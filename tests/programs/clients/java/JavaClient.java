@@ -20,7 +20,7 @@ import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Command line for Apache's Java client, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md. */
+/** Command-line wrapper for Apache's Java client, with the same two commands as the other test clients: see tests/programs/clients/README.md. */
 public final class JavaClient {
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
@@ -48,7 +48,7 @@ public final class JavaClient {
         settings.put("linger.ms", 500);
         settings.put("max.request.size", 20_000_000);
         String topic = options.get("topic").asText();
-        List<Future<RecordMetadata>> sent = new ArrayList<>();
+        List<Future<RecordMetadata>> futures = new ArrayList<>();
         try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
             for (String line : new String(System.in.readAllBytes(), StandardCharsets.UTF_8).split("\n")) {
                 if (line.isBlank()) continue;
@@ -56,11 +56,11 @@ public final class JavaClient {
                 var record = new ProducerRecord<>(topic, r.hasNonNull("p") ? r.get("p").asInt() : null,
                     r.hasNonNull("t") ? r.get("t").asLong() : null, bytes(r.get("k")), bytes(r.get("v")));
                 for (JsonNode h : r.path("h")) record.headers().add(h.get(0).asText(), bytes(h.get(1)));
-                sent.add(producer.send(record));
+                futures.add(producer.send(record));
             }
             producer.flush();
         }
-        for (Future<RecordMetadata> f : sent) {
+        for (Future<RecordMetadata> f : futures) {
             System.out.println(MAPPER.createObjectNode().put("p", f.get().partition()).put("o", f.get().offset()));
         }
     }
@@ -73,7 +73,7 @@ public final class JavaClient {
         String topic = options.get("topic").asText();
         int count = options.get("count").asInt();
         settings.put("max.poll.records", count);
-        List<ObjectNode> got = new ArrayList<>();
+        List<ObjectNode> records = new ArrayList<>();
         try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
             if (options.hasNonNull("group")) {
                 consumer.subscribe(List.of(topic));
@@ -84,14 +84,14 @@ public final class JavaClient {
                 consumer.seekToBeginning(all);
             }
             long deadline = System.nanoTime() + 120_000_000_000L;
-            while (got.size() < count && System.nanoTime() < deadline) {
+            while (records.size() < count && System.nanoTime() < deadline) {
                 for (ConsumerRecord<byte[], byte[]> r : consumer.poll(Duration.ofMillis(200))) {
-                    if (got.size() < count) got.add(record(r));
+                    if (records.size() < count) records.add(record(r));
                 }
             }
             if (options.hasNonNull("group")) consumer.commitSync();
         }
-        got.forEach(System.out::println);
+        records.forEach(System.out::println);
     }
 
     private static ObjectNode record(ConsumerRecord<byte[], byte[]> r) {

@@ -24,7 +24,7 @@ public final class JavaGroup {
 
     private static final class Member implements ConsumerRebalanceListener {
         final TreeSet<Integer> owned = new TreeSet<>();
-        final TreeSet<Integer> taken = new TreeSet<>();
+        final TreeSet<Integer> revoked = new TreeSet<>();
         final AtomicBoolean stop = new AtomicBoolean();
         Throwable failure;
         Thread thread;
@@ -48,10 +48,10 @@ public final class JavaGroup {
         }
 
         @Override
-        public synchronized void onPartitionsRevoked(Collection<TopicPartition> revoked) {
-            revoked.forEach(p -> {
+        public synchronized void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+            partitions.forEach(p -> {
                 owned.remove(p.partition());
-                if (!stop.get()) taken.add(p.partition());
+                if (!stop.get()) revoked.add(p.partition());
             });
         }
 
@@ -59,9 +59,9 @@ public final class JavaGroup {
             return new ArrayList<>(owned);
         }
 
-        synchronized List<Integer> takeTaken() {
-            List<Integer> all = new ArrayList<>(taken);
-            taken.clear();
+        synchronized List<Integer> drainRevoked() {
+            List<Integer> all = new ArrayList<>(revoked);
+            revoked.clear();
             return all;
         }
     }
@@ -81,14 +81,14 @@ public final class JavaGroup {
                 leaving.stop.set(true);
                 leaving.thread.join();
             }
-            System.out.println(settled(members, partitions));
+            System.out.println(awaitStable(members, partitions));
         }
         for (Member m : members.values()) m.stop.set(true);
         for (Member m : members.values()) m.thread.join();
     }
 
-    /** Waits until each partition has exactly one owner, each member owns one, and nothing has changed for a second. */
-    private static ObjectNode settled(Map<String, Member> members, int partitions) throws Exception {
+    /** Waits until each partition has exactly one owner, each member owns at least one, and nothing has changed for a second. */
+    private static ObjectNode awaitStable(Map<String, Member> members, int partitions) throws Exception {
         long deadline = System.nanoTime() + 120_000_000_000L;
         String before = "";
         long since = System.nanoTime();
@@ -96,29 +96,29 @@ public final class JavaGroup {
             Thread.sleep(50);
             List<Integer> all = new ArrayList<>();
             StringBuilder now = new StringBuilder();
-            boolean everyoneHasSome = true;
+            boolean allMembersAssigned = true;
             for (Map.Entry<String, Member> e : members.entrySet()) {
                 if (e.getValue().failure != null) throw new IllegalStateException(e.getKey(), e.getValue().failure);
                 List<Integer> owned = e.getValue().owned();
                 all.addAll(owned);
                 now.append(e.getKey()).append(owned);
-                everyoneHasSome &= !owned.isEmpty() || members.size() > partitions;
+                allMembersAssigned &= !owned.isEmpty() || members.size() > partitions;
             }
-            boolean complete = all.size() == partitions && new TreeSet<>(all).size() == partitions && everyoneHasSome;
+            boolean complete = all.size() == partitions && new TreeSet<>(all).size() == partitions && allMembersAssigned;
             if (!complete || !now.toString().equals(before)) {
                 before = now.toString();
                 since = System.nanoTime();
             } else if (System.nanoTime() - since > 1_000_000_000L) {
-                ObjectNode said = MAPPER.createObjectNode();
-                ObjectNode owned = said.putObject("owned");
-                ObjectNode taken = said.putObject("taken");
+                ObjectNode output = MAPPER.createObjectNode();
+                ObjectNode owned = output.putObject("owned");
+                ObjectNode revoked = output.putObject("taken");
                 members.forEach((name, m) -> {
                     owned.putPOJO(name, m.owned());
-                    taken.putPOJO(name, m.takeTaken());
+                    revoked.putPOJO(name, m.drainRevoked());
                 });
-                return said;
+                return output;
             }
         }
-        throw new IllegalStateException("the group did not settle: " + before);
+        throw new IllegalStateException("the group did not stabilize: " + before);
     }
 }

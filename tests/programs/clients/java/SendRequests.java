@@ -12,8 +12,8 @@ import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.MessageUtil;
 
 /**
- * Sends requests that Kafka's own classes encode. Argument: HOST:PORT. Reads lines "apiKey version JSON", with all fields
- * of the request, and prints each answer as JSON.
+ * Sends requests encoded by Kafka's own classes. Argument: HOST:PORT. Reads lines "apiKey version JSON", with all fields
+ * of the request, and prints each response as JSON.
  */
 public final class SendRequests {
     public static void main(String[] args) throws Exception {
@@ -23,17 +23,17 @@ public final class SendRequests {
             DataOutputStream out = new DataOutputStream(socket.getOutputStream());
             DataInputStream in = new DataInputStream(socket.getInputStream());
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                String[] words = line.split(" ", 3);
-                short version = Short.parseShort(words[1]);
-                ApiMessageType type = ApiMessageType.fromApiKey(Short.parseShort(words[0]));
+                String[] fields = line.split(" ", 3);
+                short version = Short.parseShort(fields[1]);
+                ApiMessageType type = ApiMessageType.fromApiKey(Short.parseShort(fields[0]));
                 ApiMessage request = (ApiMessage) convert(type.newRequest(), "read",
-                    new ObjectMapper().readTree(words[2]), version);
+                    new ObjectMapper().readTree(fields[2]), version);
                 RequestHeaderData header = new RequestHeaderData().setRequestApiKey(type.apiKey())
                     .setRequestApiVersion(version).setClientId("by-hand");
-                out.write(encoded(header, type.requestHeaderVersion(version), request, version));
-                byte[] answer = new byte[in.readInt()];
-                in.readFully(answer);
-                ByteBuffer bytes = ByteBuffer.wrap(answer);
+                out.write(encode(header, type.requestHeaderVersion(version), request, version));
+                byte[] frame = new byte[in.readInt()];
+                in.readFully(frame);
+                ByteBuffer bytes = ByteBuffer.wrap(frame);
                 bytes.position(type.responseHeaderVersion(version) == 1 ? 5 : 4);
                 ApiMessage response = type.newResponse();
                 response.read(new ByteBufferAccessor(bytes), version);
@@ -44,14 +44,14 @@ public final class SendRequests {
     }
 
     /** Calls a method of the message's JSON converter. */
-    private static Object convert(ApiMessage like, String method, Object from, short version)
+    private static Object convert(ApiMessage message, String method, Object from, short version)
         throws ReflectiveOperationException {
-        for (var one : Class.forName(like.getClass().getName() + "JsonConverter").getMethods())
-            if (one.getName().equals(method) && one.getParameterCount() == 2) return one.invoke(null, from, version);
+        for (var m : Class.forName(message.getClass().getName() + "JsonConverter").getMethods())
+            if (m.getName().equals(method) && m.getParameterCount() == 2) return m.invoke(null, from, version);
         throw new NoSuchMethodException(method);
     }
 
-    private static byte[] encoded(RequestHeaderData header, short headerVersion, ApiMessage request, short version) {
+    private static byte[] encode(RequestHeaderData header, short headerVersion, ApiMessage request, short version) {
         ByteBuffer first = MessageUtil.toByteBufferAccessor(header, headerVersion).buffer();
         ByteBuffer second = MessageUtil.toByteBufferAccessor(request, version).buffer();
         int size = first.remaining() + second.remaining();

@@ -11,10 +11,10 @@ import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * A member of a share group. The first word of each value says what it does with the record: `accept`, `reject`,
- * `release` (always), `retry` (release once, then accept), `hold` (works on it until it is killed), `crash` (the first member
- * that gets it dies). Prints each delivery as `NUMBER VALUE`, and ends after a time without any: a second
- * once its input has ended, and two minutes before that.
+ * A share group member. The first word of each value selects how the record is handled: `accept`, `reject`,
+ * `release` (always), `retry` (release once, then accept), `hold` (hold it until killed), `crash` (the first member
+ * to receive it crashes). Prints each delivery as `DELIVERY_COUNT VALUE`. Exits after an idle timeout of two minutes,
+ * or one second once standard input is closed.
  */
 public final class ShareWorker {
     private static volatile long maxIdleMs = 120_000;

@@ -17,9 +17,9 @@ public final class SkippingReader {
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
     public static void main(String[] args) throws Exception {
-        ObjectNode seen = MAPPER.createObjectNode();
-        ArrayNode offsets = seen.putArray("offsets");
-        ObjectNode errors = seen.putObject("errors");
+        ObjectNode output = MAPPER.createObjectNode();
+        ArrayNode offsets = output.putArray("offsets");
+        ObjectNode errors = output.putObject("errors");
         TopicPartition partition = new TopicPartition(args[1], 0);
         try (var consumer = new KafkaConsumer<>(Map.of("bootstrap.servers", args[0], "enable.auto.commit", "false", "max.partition.fetch.bytes", "20000"),
                                                 new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
@@ -30,13 +30,13 @@ public final class SkippingReader {
             while (consumer.position(partition) < end && System.nanoTime() < deadline) {
                 try {
                     consumer.poll(Duration.ofMillis(200)).forEach(record -> offsets.add(record.offset()));
-                } catch (KafkaException broken) {
+                } catch (KafkaException e) {
                     long at = consumer.position(partition);
-                    errors.put(Long.toString(at), broken.getMessage());
+                    errors.put(Long.toString(at), e.getMessage());
                     consumer.seek(partition, at + 1);
                 }
             }
         }
-        System.out.println(MAPPER.writeValueAsString(seen));
+        System.out.println(MAPPER.writeValueAsString(output));
     }
 }

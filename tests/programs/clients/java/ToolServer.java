@@ -21,21 +21,21 @@ import java.util.List;
  * Reads one JSON line for each run: {"main": class, "args": [...], "stdin": text}. Prints {"exit": code, "out": text, "err": text}.
  */
 public final class ToolServer {
-    /** Thrown in place of System.exit. Some tools catch it and continue; their later output is ignored. */
-    private static final class Exited extends RuntimeException { }
+    /** Thrown instead of calling System.exit. Some tools catch it and continue; their later output is ignored. */
+    private static final class ExitException extends RuntimeException { }
 
     /** The exit code of the current tool; -1 while it runs. */
     private static volatile int exitCode = -1;
 
-    private static Exited exit(int code) {
+    private static ExitException exit(int code) {
         System.out.flush();
         System.err.flush();
         if (exitCode < 0) exitCode = code;
-        throw new Exited();
+        throw new ExitException();
     }
 
     /** Replaces System.out or System.err, and collects the output of each run separately. */
-    private static final class Switch extends OutputStream {
+    private static final class OutputCapture extends OutputStream {
         private ByteArrayOutputStream target = new ByteArrayOutputStream();
 
         @Override
@@ -48,7 +48,7 @@ public final class ToolServer {
             if (exitCode < 0) target.write(bytes, at, length);
         }
 
-        synchronized String take() {
+        synchronized String drain() {
             String text = target.toString(StandardCharsets.UTF_8);
             target = new ByteArrayOutputStream();
             return text;
@@ -69,7 +69,7 @@ public final class ToolServer {
         }
     }
 
-    /** Kafka 4.4 has moved its Exit class. */
+    /** Kafka 4.4 moved the Exit class to another package. */
     private static Class<?> exitClass(String name) throws ClassNotFoundException {
         try {
             return Class.forName("org.apache.kafka.common.utils.internals." + name);
@@ -80,17 +80,17 @@ public final class ToolServer {
 
     /** Calls a setter of Kafka's Exit class with an implementation of one of its interfaces. */
     private static void replace(String setter, String type, InvocationHandler replacement) throws ReflectiveOperationException {
-        Class<?> wanted = exitClass("Exit$" + type);
-        Object made = Proxy.newProxyInstance(ToolServer.class.getClassLoader(), new Class<?>[] {wanted}, replacement);
-        exitClass("Exit").getMethod(setter, wanted).invoke(null, made);
+        Class<?> iface = exitClass("Exit$" + type);
+        Object proxy = Proxy.newProxyInstance(ToolServer.class.getClassLoader(), new Class<?>[] {iface}, replacement);
+        exitClass("Exit").getMethod(setter, iface).invoke(null, proxy);
     }
 
     public static void main(String[] unused) throws Exception {
         ObjectMapper mapper = new ObjectMapper();
         BufferedReader requests = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        PrintStream answers = System.out;
-        Switch out = new Switch();
-        Switch err = new Switch();
+        PrintStream responses = System.out;
+        OutputCapture out = new OutputCapture();
+        OutputCapture err = new OutputCapture();
         Input in = new Input();
         System.setOut(new PrintStream(out, true, StandardCharsets.UTF_8));
         System.setErr(new PrintStream(err, true, StandardCharsets.UTF_8));
@@ -106,14 +106,14 @@ public final class ToolServer {
             JsonNode request = mapper.readTree(line);
             in.source = new ByteArrayInputStream(request.path("stdin").asText().getBytes(StandardCharsets.UTF_8));
             exitCode = -1;
-            int ended = run(request);
-            // Shutdown hooks of the tool. The console producer sends its last records there.
+            int status = run(request);
+            // Run the tool's shutdown hooks. The console producer flushes its last records in its hook.
             hooks.forEach(Runnable::run);
             hooks.clear();
-            int code = exitCode < 0 ? ended : exitCode;
-            ObjectNode answer = mapper.createObjectNode().put("exit", code).put("out", out.take()).put("err", err.take());
-            answers.println(mapper.writeValueAsString(answer));
-            answers.flush();
+            int code = exitCode < 0 ? status : exitCode;
+            ObjectNode response = mapper.createObjectNode().put("exit", code).put("out", out.drain()).put("err", err.drain());
+            responses.println(mapper.writeValueAsString(response));
+            responses.flush();
         }
     }
 

@@ -28,19 +28,18 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Java clients that write to a topic and read it, each in a thread, while a test disturbs the cluster.
- * tests/programs/clients/README.md describes the options, the commands on standard input, and the lines that report what the
- * clients see.
+ * Java clients, one per thread, that produce to and consume from a topic while a test injects faults.
+ * tests/programs/clients/README.md describes the options, the commands on standard input, and the output events.
  */
 public final class Traffic {
-    private static final int RECORDS_IN_TRANSACTION = 8;
+    private static final int RECORDS_PER_TRANSACTION = 8;
     private static volatile boolean writing = true;
     private static volatile boolean reading = true;
 
     private final String name;
     private final String topic;
     private final int partitions;
-    private final int pauseMs;
+    private final int intervalMs;
     private final JsonNode options;
     private final Map<String, Object> settings = new HashMap<>();
     private final Random random = new Random();
@@ -51,9 +50,9 @@ public final class Traffic {
         name = options.get("name").asText();
         topic = common.get("topic").asText();
         partitions = common.get("partitions").asInt();
-        pauseMs = common.get("pause_ms").asInt();
+        intervalMs = common.get("pause_ms").asInt();
         numbers = new int[partitions];
-        // A frozen broker keeps its connections, so only these timeouts send a client to the next one.
+        // A frozen broker keeps its connections open, so only these timeouts make a client fail over.
         settings.putAll(Map.of("bootstrap.servers", common.get("bootstrap").asText(), "client.id", name,
             "request.timeout.ms", 5000, "reconnect.backoff.max.ms", 200, "retry.backoff.ms", 50,
             "retry.backoff.max.ms", 200));
@@ -95,18 +94,18 @@ public final class Traffic {
                 default -> throw new IllegalArgumentException(kind);
             }
         } catch (Throwable t) {
-            say("failed", t.toString().replace('\n', ' '));
+            emit("failed", t.toString().replace('\n', ' '));
         }
     }
 
-    private void say(String event, Object... details) {
+    private void emit(String event, Object... details) {
         StringBuilder line = new StringBuilder();
         line.append(System.nanoTime() / 1_000_000).append(' ').append(name).append(' ').append(event);
         for (Object detail : details) line.append(' ').append(detail);
         System.out.println(line);
     }
 
-    // ---- writers
+    // ---- producers
 
     private KafkaProducer<String, String> producer() {
         Map<String, Object> all = new HashMap<>(Map.of("acks", "all", "enable.idempotence", true, "linger.ms", 5,
@@ -115,27 +114,27 @@ public final class Traffic {
         return new KafkaProducer<>(all, new StringSerializer(), new StringSerializer());
     }
 
-    private record Sent(int partition, int number) { }
+    private record RecordId(int partition, int number) { }
 
-    private Sent next() {
+    private RecordId next() {
         int partition = random.nextInt(partitions);
-        return new Sent(partition, numbers[partition]++);
+        return new RecordId(partition, numbers[partition]++);
     }
 
-    private ProducerRecord<String, String> recordOf(Sent sent) {
-        String value = name + ":" + sent.number + ":" + "x".repeat(random.nextInt(200));
-        return new ProducerRecord<>(topic, sent.partition, null, value);
+    private ProducerRecord<String, String> recordOf(RecordId id) {
+        String value = name + ":" + id.number + ":" + "x".repeat(random.nextInt(200));
+        return new ProducerRecord<>(topic, id.partition, null, value);
     }
 
     private void produce() throws InterruptedException {
         try (var producer = producer()) {
             while (writing) {
-                Sent sent = next();
-                producer.send(recordOf(sent), (metadata, error) -> {
-                    if (error == null) say("acknowledged", sent.partition, sent.number, metadata.offset());
-                    else say("failed", "record", sent.number, "of partition", sent.partition, error);
+                RecordId id = next();
+                producer.send(recordOf(id), (metadata, error) -> {
+                    if (error == null) emit("acknowledged", id.partition, id.number, metadata.offset());
+                    else emit("failed", "record", id.number, "of partition", id.partition, error);
                 });
-                Thread.sleep(pauseMs);
+                Thread.sleep(intervalMs);
             }
         }
     }
@@ -145,57 +144,57 @@ public final class Traffic {
         settings.put("transactional.id", name);
         while (writing) {
             try (var producer = producer()) {
-                retried(producer::initTransactions);
+                retryOnTimeout(producer::initTransactions);
                 try {
                     for (int round = 1; writing; ++round) runTransaction(producer, round % 5 != 0);
                 } catch (KafkaException e) {
-                    say("replaced", e.toString().replace('\n', ' '));
-                    // Aborts what is still open, even if this client is about to end.
+                    emit("replaced", e.toString().replace('\n', ' '));
+                    // initTransactions() aborts any open transaction; needed even if this client is about to exit.
                     try (var successor = producer()) {
-                        retried(successor::initTransactions);
+                        retryOnTimeout(successor::initTransactions);
                     }
                 }
             }
         }
     }
 
-    private void runTransaction(KafkaProducer<String, String> producer, boolean commits) throws Exception {
-        Map<Sent, Future<RecordMetadata>> all = new HashMap<>();
+    private void runTransaction(KafkaProducer<String, String> producer, boolean shouldCommit) throws Exception {
+        Map<RecordId, Future<RecordMetadata>> all = new HashMap<>();
         boolean committed = false;
         try {
             producer.beginTransaction();
-            for (int i = 0; i < RECORDS_IN_TRANSACTION; ++i) {
-                Sent sent = next();
-                all.put(sent, producer.send(recordOf(sent)));
-                Thread.sleep(pauseMs);
+            for (int i = 0; i < RECORDS_PER_TRANSACTION; ++i) {
+                RecordId id = next();
+                all.put(id, producer.send(recordOf(id)));
+                Thread.sleep(intervalMs);
             }
-            if (commits) {
-                retried(producer::commitTransaction);
+            if (shouldCommit) {
+                retryOnTimeout(producer::commitTransaction);
                 committed = true;
             }
         } catch (KafkaException e) {
-            say("retries", e);
+            emit("retries", e);
         }
         for (var e : all.entrySet()) {
-            Sent sent = e.getKey();
-            if (committed) say("acknowledged", sent.partition, sent.number, e.getValue().get().offset());
-            else say("aborted", sent.partition, sent.number);
+            RecordId id = e.getKey();
+            if (committed) emit("acknowledged", id.partition, id.number, e.getValue().get().offset());
+            else emit("aborted", id.partition, id.number);
         }
-        if (!committed) retried(producer::abortTransaction);  // fails if the error was fatal
+        if (!committed) retryOnTimeout(producer::abortTransaction);  // fails if the error was fatal
     }
 
-    private static void retried(Runnable step) {
+    private static void retryOnTimeout(Runnable step) {
         while (true) {
             try {
                 step.run();
                 return;
             } catch (TimeoutException e) {
-                // The step is still under way; another call waits for it.
+                // The operation is still in progress; calling it again resumes waiting.
             }
         }
     }
 
-    // ---- readers
+    // ---- consumers
 
     private KafkaConsumer<String, String> consumer() {
         Map<String, Object> all = new HashMap<>(Map.of("isolation.level", "read_committed", "enable.auto.commit", false,
@@ -204,14 +203,14 @@ public final class Traffic {
         return new KafkaConsumer<>(all, new StringDeserializer(), new StringDeserializer());
     }
 
-    private void sayRecords(String event, ConsumerRecords<String, String> records) {
+    private void emitRecords(String event, ConsumerRecords<String, String> records) {
         for (ConsumerRecord<String, String> r : records) {
             String[] content = r.value().split(":", 3);
-            say(event, r.partition(), r.offset(), content[0], content[1]);
+            emit(event, r.partition(), r.offset(), content[0], content[1]);
         }
     }
 
-    /** Reads every partition from its start. An offset that the log does not have is an error. */
+    /** Consumes every partition from the beginning. An out-of-range offset is an error. */
     private void read() {
         settings.put("auto.offset.reset", "none");
         try (var consumer = consumer()) {
@@ -219,7 +218,7 @@ public final class Traffic {
             for (int p = 0; p < partitions; ++p) all.add(new TopicPartition(topic, p));
             consumer.assign(all);
             all.forEach(p -> consumer.seek(p, 0));
-            while (reading) sayRecords("read", consumer.poll(Duration.ofMillis(200)));
+            while (reading) emitRecords("read", consumer.poll(Duration.ofMillis(200)));
         }
     }
 
@@ -227,7 +226,7 @@ public final class Traffic {
         consumer.subscribe(List.of(topic), new ConsumerRebalanceListener() {
             @Override
             public void onPartitionsAssigned(Collection<TopicPartition> added) {
-                added.forEach(p -> say("assigned", p.partition()));
+                added.forEach(p -> emit("assigned", p.partition()));
             }
 
             @Override
@@ -235,23 +234,23 @@ public final class Traffic {
         });
     }
 
-    private void setGroup() {
+    private void configureGroup() {
         settings.putAll(Map.of("group.id", options.get("group").asText(), "auto.offset.reset", "earliest",
             "session.timeout.ms", 6000, "heartbeat.interval.ms", 500, "default.api.timeout.ms", 10_000));
     }
 
     private void readAsMember() {
-        setGroup();
+        configureGroup();
         try (var consumer = consumer()) {
             joinGroup(consumer);
             while (reading) {
                 ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
                 if (records.isEmpty()) continue;
-                sayRecords("processed", records);
-                Map<TopicPartition, OffsetAndMetadata> offsets = endsOf(records);
+                emitRecords("processed", records);
+                Map<TopicPartition, OffsetAndMetadata> offsets = nextOffsets(records);
                 try {
                     consumer.commitSync(offsets);
-                    offsets.forEach((p, o) -> say("committed", p.partition(), o.offset()));
+                    offsets.forEach((p, o) -> emit("committed", p.partition(), o.offset()));
                 } catch (CommitFailedException | RebalanceInProgressException | TimeoutException e) {
                     // The next owner reads these records again.
                 }
@@ -259,21 +258,21 @@ public final class Traffic {
         }
     }
 
-    private static Map<TopicPartition, OffsetAndMetadata> endsOf(ConsumerRecords<String, String> records) {
-        Map<TopicPartition, OffsetAndMetadata> ends = new HashMap<>();
+    private static Map<TopicPartition, OffsetAndMetadata> nextOffsets(ConsumerRecords<String, String> records) {
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
         for (var r : records) {
-            ends.put(new TopicPartition(r.topic(), r.partition()), new OffsetAndMetadata(r.offset() + 1));
+            offsets.put(new TopicPartition(r.topic(), r.partition()), new OffsetAndMetadata(r.offset() + 1));
         }
-        return ends;
+        return offsets;
     }
 
     /** Copies the topic to another one exactly once: records and offsets are committed in the same transaction. */
     private void copy() {
-        setGroup();
+        configureGroup();
         settings.put("transactional.id", name);
         while (reading) {
             try (var consumer = consumer(); var producer = producer()) {
-                retried(producer::initTransactions);
+                retryOnTimeout(producer::initTransactions);
                 joinGroup(consumer);
                 while (reading) {
                     ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
@@ -282,12 +281,12 @@ public final class Traffic {
                     for (var r : records) {
                         producer.send(new ProducerRecord<>(options.get("to").asText(), r.partition(), null, r.value()));
                     }
-                    producer.sendOffsetsToTransaction(endsOf(records), consumer.groupMetadata());
-                    retried(producer::commitTransaction);
-                    for (var r : records) say("copied", r.partition(), r.offset());
+                    producer.sendOffsetsToTransaction(nextOffsets(records), consumer.groupMetadata());
+                    retryOnTimeout(producer::commitTransaction);
+                    for (var r : records) emit("copied", r.partition(), r.offset());
                 }
             } catch (KafkaException e) {
-                say("retries", e);  // with new clients, from the last committed offsets
+                emit("retries", e);  // with new clients, from the last committed offsets
             }
         }
     }

@@ -18,7 +18,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Calls the transactional API of Kafka's Java client and prints what comes of each step.
+ * Calls the transactional API of Kafka's Java client and prints the result of each step.
  * Arguments: --bootstrap-server ADDRESS TOPIC. The topic must be empty and have two partitions.
  */
 public final class Transactions {
@@ -35,8 +35,8 @@ public final class Transactions {
     public static void main(String[] args) throws Exception {
         servers = args[1];
         topic = args[2];
-        try (Admin opened = Admin.create(Map.of("bootstrap.servers", servers))) {
-            admin = opened;
+        try (Admin client = Admin.create(Map.of("bootstrap.servers", servers))) {
+            admin = client;
             commitsAndAborts();
             fencing();
             offsets();
@@ -45,7 +45,7 @@ public final class Transactions {
         }
     }
 
-    private static void say(String what, Step step) {
+    private static void report(String label, Step step) {
         String result;
         try {
             result = String.valueOf(step.run());
@@ -54,7 +54,7 @@ public final class Transactions {
         } catch (Exception e) {
             result = e.getClass().getSimpleName() + (e.getCause() == null ? "" : " because of " + e.getCause().getClass().getSimpleName());
         }
-        System.out.println(what + ": " + result);
+        System.out.println(label + ": " + result);
     }
 
     private static Object done(Runnable step) {
@@ -71,17 +71,17 @@ public final class Transactions {
         return producer.send(new ProducerRecord<>(topic, partition, null, value)).get().offset();
     }
 
-    /** What a consumer of committed records reads, with the offsets. */
-    private static List<String> committed() {
+    /** Returns the records visible to a read_committed consumer, with their offsets. */
+    private static List<String> readCommitted() {
         Map<String, Object> settings = Map.of("bootstrap.servers", servers, "isolation.level", "read_committed");
         List<String> read = new ArrayList<>();
         try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             for (int partition = 0; partition < 2; ++partition) {
-                TopicPartition one = new TopicPartition(topic, partition);
-                consumer.assign(List.of(one));
-                consumer.seekToBeginning(List.of(one));
-                long end = consumer.endOffsets(List.of(one)).get(one);
-                for (int tries = 0; tries < 600 && consumer.position(one) < end; ++tries) {
+                TopicPartition tp = new TopicPartition(topic, partition);
+                consumer.assign(List.of(tp));
+                consumer.seekToBeginning(List.of(tp));
+                long end = consumer.endOffsets(List.of(tp)).get(tp);
+                for (int tries = 0; tries < 600 && consumer.position(tp) < end; ++tries) {
                     for (ConsumerRecord<String, String> r : consumer.poll(Duration.ofMillis(200))) {
                         read.add(r.partition() + "@" + r.offset() + "=" + r.value());
                     }
@@ -92,11 +92,11 @@ public final class Transactions {
         return read;
     }
 
-    private static Object described(String name) throws Exception {
+    private static Object describe(String name) throws Exception {
         String id = topic + "-" + name;
         for (int tries = 0; ; ++tries) {
             var found = admin.describeTransactions(List.of(id)).description(id).get();
-            // The markers follow the answer to the producer.
+            // The coordinator writes the markers after it has responded to EndTxn.
             if (found.state().toString().startsWith("Prepare") && tries < 2400) {
                 Thread.sleep(50);
                 continue;
@@ -108,95 +108,95 @@ public final class Transactions {
 
     private static void commitsAndAborts() throws Exception {
         try (var producer = producer("plain", 60_000)) {
-            say("begin before init", () -> done(producer::beginTransaction));
-            say("init", () -> done(producer::initTransactions));
-            say("described", () -> described("plain"));
+            report("begin before init", () -> done(producer::beginTransaction));
+            report("init", () -> done(producer::initTransactions));
+            report("described", () -> describe("plain"));
             for (String end : List.of("commit", "abort", "commit")) {
                 producer.beginTransaction();
-                say("send", () -> send(producer, 0, end));
-                say("send", () -> send(producer, 1, end));
-                say("described", () -> described("plain"));
-                say(end, () -> done(end.equals("commit") ? producer::commitTransaction : producer::abortTransaction));
-                say("described", () -> described("plain"));
+                report("send", () -> send(producer, 0, end));
+                report("send", () -> send(producer, 1, end));
+                report("described", () -> describe("plain"));
+                report(end, () -> done(end.equals("commit") ? producer::commitTransaction : producer::abortTransaction));
+                report("described", () -> describe("plain"));
             }
             producer.beginTransaction();
-            say("commit of nothing", () -> done(producer::commitTransaction));
+            report("commit of nothing", () -> done(producer::commitTransaction));
             producer.beginTransaction();
-            say("abort of nothing", () -> done(producer::abortTransaction));
-            say("described", () -> described("plain"));
+            report("abort of nothing", () -> done(producer::abortTransaction));
+            report("described", () -> describe("plain"));
         }
-        say("committed", Transactions::committed);
+        report("committed", Transactions::readCommitted);
     }
 
     private static void fencing() throws Exception {
         try (var old = producer("fenced", 60_000); var successor = producer("fenced", 60_000)) {
             old.initTransactions();
             old.beginTransaction();
-            say("send", () -> send(old, 0, "old"));
-            say("init of the successor", () -> done(successor::initTransactions));
-            say("send of the old one", () -> send(old, 0, "old"));
-            say("commit of the old one", () -> done(old::commitTransaction));
+            report("send", () -> send(old, 0, "old"));
+            report("init of the successor", () -> done(successor::initTransactions));
+            report("send of the old one", () -> send(old, 0, "old"));
+            report("commit of the old one", () -> done(old::commitTransaction));
             successor.beginTransaction();
-            say("send of the successor", () -> send(successor, 0, "new"));
-            say("commit of the successor", () -> done(successor::commitTransaction));
+            report("send of the successor", () -> send(successor, 0, "new"));
+            report("commit of the successor", () -> done(successor::commitTransaction));
             successor.beginTransaction();
-            say("send of the successor", () -> send(successor, 0, "newer"));
-            say("fence by an administrator", () -> admin.fenceProducers(List.of(topic + "-fenced")).all().get());
-            say("commit of the successor", () -> done(successor::commitTransaction));
+            report("send of the successor", () -> send(successor, 0, "newer"));
+            report("fence by an administrator", () -> admin.fenceProducers(List.of(topic + "-fenced")).all().get());
+            report("commit of the successor", () -> done(successor::commitTransaction));
         }
-        say("committed", Transactions::committed);
+        report("committed", Transactions::readCommitted);
     }
 
-    @SuppressWarnings("removal")  // nothing else names a member that left
+    @SuppressWarnings("removal")  // the only way to build the metadata of a member that has left
     private static void offsets() throws Exception {
-        Map<TopicPartition, OffsetAndMetadata> three = Map.of(new TopicPartition(topic, 0), new OffsetAndMetadata(3, "m"));
+        Map<TopicPartition, OffsetAndMetadata> offsets = Map.of(new TopicPartition(topic, 0), new OffsetAndMetadata(3, "m"));
         ConsumerGroupMetadata group = new ConsumerGroupMetadata(topic + "-group");
         try (var producer = producer("offsets", 60_000)) {
             producer.initTransactions();
             producer.beginTransaction();
-            say("offsets", () -> done(() -> producer.sendOffsetsToTransaction(three, group)));
-            say("abort", () -> done(producer::abortTransaction));
-            say("the group", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
+            report("offsets", () -> done(() -> producer.sendOffsetsToTransaction(offsets, group)));
+            report("abort", () -> done(producer::abortTransaction));
+            report("the group", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
             producer.beginTransaction();
-            say("offsets", () -> done(() -> producer.sendOffsetsToTransaction(three, group)));
-            say("commit", () -> done(producer::commitTransaction));
-            say("described", () -> described("offsets"));
-            say("the group", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
+            report("offsets", () -> done(() -> producer.sendOffsetsToTransaction(offsets, group)));
+            report("commit", () -> done(producer::commitTransaction));
+            report("described", () -> describe("offsets"));
+            report("the group", () -> admin.listConsumerGroupOffsets(group.groupId()).partitionsToOffsetAndMetadata().get());
             producer.beginTransaction();
             ConsumerGroupMetadata member = new ConsumerGroupMetadata(group.groupId(), 7, "nobody", java.util.Optional.empty());
-            say("offsets of a member that left", () -> done(() -> producer.sendOffsetsToTransaction(three, member)));
-            say("commit", () -> done(producer::commitTransaction));
-            say("abort", () -> done(producer::abortTransaction));
+            report("offsets of a member that left", () -> done(() -> producer.sendOffsetsToTransaction(offsets, member)));
+            report("commit", () -> done(producer::commitTransaction));
+            report("abort", () -> done(producer::abortTransaction));
         }
     }
 
-    /** An administrator ends a transaction in one partition. */
+    /** Aborts a hanging transaction in one partition through the admin API (KIP-664). */
     private static void hanging() throws Exception {
         TopicPartition partition = new TopicPartition(topic, 1);
         try (var producer = producer("hanging", 60_000)) {
             producer.initTransactions();
             producer.beginTransaction();
-            say("send", () -> send(producer, 1, "hanging"));
+            report("send", () -> send(producer, 1, "hanging"));
             for (ProducerState state : admin.describeProducers(List.of(partition)).partitionResult(partition).get().activeProducers()) {
                 if (state.currentTransactionStartOffset().isEmpty()) continue;
-                say("abort by an administrator", () -> admin.abortTransaction(new AbortTransactionSpec(partition, state.producerId(),
+                report("abort by an administrator", () -> admin.abortTransaction(new AbortTransactionSpec(partition, state.producerId(),
                     (short) state.producerEpoch(), state.coordinatorEpoch().orElse(0))).all().get());
             }
-            say("committed", Transactions::committed);
-            say("abort", () -> done(producer::abortTransaction));
+            report("committed", Transactions::readCommitted);
+            report("abort", () -> done(producer::abortTransaction));
         }
-        say("committed", Transactions::committed);
+        report("committed", Transactions::readCommitted);
     }
 
     private static void badInput() {
-        say("a timeout above the limit", () -> {
+        report("a timeout above the limit", () -> {
             try (var producer = producer("patient", 900_001)) {
                 return done(producer::initTransactions);
             }
         });
-        say("an unknown transactional id", () -> described("unknown"));
+        report("an unknown transactional id", () -> describe("unknown"));
         Map<String, String> states = new HashMap<>();
-        say("all", () -> {
+        report("all", () -> {
             for (var t : admin.listTransactions().all().get()) {
                 if (t.transactionalId().startsWith(topic + "-")) states.put(t.transactionalId(), t.state().toString());
             }

@@ -44,14 +44,14 @@ import org.apache.kafka.common.requests.InitProducerIdResponse;
 import org.apache.kafka.common.requests.RequestHeader;
 
 /**
- * Sends wrong transactional requests in every version, and prints which errors they get and that they leave no record.
+ * Sends invalid transactional requests in every version. Prints the errors, and shows that no records were appended.
  * Arguments: --bootstrap-server ADDRESS TOPIC. The topic must be empty and have two partitions.
  */
 public final class WrongTransactions {
     private record Producer(String transactionalId, long id, int epoch) { }
 
-    /** Errors that pass by themselves: a coordinator loads, or a marker is being written. */
-    private static final Set<Errors> PASSING = EnumSet.of(Errors.COORDINATOR_LOAD_IN_PROGRESS,
+    /** Transient errors: the coordinator is loading, or a marker is being written. */
+    private static final Set<Errors> RETRIABLE = EnumSet.of(Errors.COORDINATOR_LOAD_IN_PROGRESS,
         Errors.COORDINATOR_NOT_AVAILABLE, Errors.NOT_COORDINATOR, Errors.CONCURRENT_TRANSACTIONS);
 
     private static String topic;
@@ -69,33 +69,33 @@ public final class WrongTransactions {
             out = new DataOutputStream(socket.getOutputStream());
             in = new DataInputStream(socket.getInputStream());
             topicId = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).topicId();
-            // These create the coordinators' topics.
+            // These calls create __consumer_offsets and __transaction_state.
             admin.listConsumerGroupOffsets("g").partitionsToOffsetAndMetadata().get();
             admin.describeTransactions(List.of(topic)).all().toCompletionStage().exceptionally(e -> null)
                 .toCompletableFuture().get();
 
             newProducers();
-            Producer fenced = begin(topic + "-fenced");
-            Producer current = begin(topic + "-fenced");
+            Producer fenced = initProducer(topic + "-fenced");
+            Producer current = initProducer(topic + "-fenced");
             for (Producer wrong : List.of(
                     new Producer(topic + "-unknown", current.id, current.epoch),
                     new Producer(current.transactionalId, current.id + 1000, current.epoch),
                     fenced,
                     new Producer(current.transactionalId, current.id, current.epoch + 3))) {
-                String who = wrong == fenced ? "a fenced producer" : wrong.epoch > current.epoch ? "an epoch of the future"
+                String label = wrong == fenced ? "a fenced producer" : wrong.epoch > current.epoch ? "an epoch of the future"
                     : wrong.id == current.id ? "an unknown transactional id" : "another producer id";
-                everyRequest(who, wrong);
+                everyRequest(label, wrong);
             }
-            wrongStates();
+            invalidTransitions();
             outsideTheTransaction();
-            System.out.println("the markers of three transactions and nothing else: " + ends(admin) + ", offsets: "
+            System.out.println("the markers of three transactions and nothing else: " + endOffsets(admin) + ", offsets: "
                 + admin.listConsumerGroupOffsets("g").partitionsToOffsetAndMetadata().get());
             markers();
-            System.out.println("one more marker: " + ends(admin));
+            System.out.println("one more marker: " + endOffsets(admin));
         }
     }
 
-    private static List<Long> ends(Admin admin) throws Exception {
+    private static List<Long> endOffsets(Admin admin) throws Exception {
         List<Long> ends = new ArrayList<>();
         for (int p = 0; p < 2; ++p) {
             TopicPartition partition = new TopicPartition(topic, p);
@@ -107,71 +107,71 @@ public final class WrongTransactions {
     // ---- cases
 
     private static void newProducers() throws Exception {
-        each("InitProducerId without a timeout", ApiKeys.INIT_PRODUCER_ID, v -> init(topic + "-new", 0, -1, -1));
-        each("InitProducerId with a timeout above the limit", ApiKeys.INIT_PRODUCER_ID,
+        sweep("InitProducerId without a timeout", ApiKeys.INIT_PRODUCER_ID, v -> init(topic + "-new", 0, -1, -1));
+        sweep("InitProducerId with a timeout above the limit", ApiKeys.INIT_PRODUCER_ID,
             v -> init(topic + "-new", 900_001, -1, -1));
-        each("InitProducerId of an empty transactional id", ApiKeys.INIT_PRODUCER_ID, v -> init("", 60_000, -1, -1));
-        each("InitProducerId with an epoch, but no id", ApiKeys.INIT_PRODUCER_ID,
+        sweep("InitProducerId of an empty transactional id", ApiKeys.INIT_PRODUCER_ID, v -> init("", 60_000, -1, -1));
+        sweep("InitProducerId with an epoch, but no id", ApiKeys.INIT_PRODUCER_ID,
             v -> v < 3 ? null : init(topic + "-new", 60_000, -1, 3));
     }
 
-    private static void everyRequest(String who, Producer p) throws Exception {
-        each("InitProducerId of " + who, ApiKeys.INIT_PRODUCER_ID,
+    private static void everyRequest(String label, Producer p) throws Exception {
+        sweep("InitProducerId of " + label, ApiKeys.INIT_PRODUCER_ID,
             v -> v < 3 || p.transactionalId.endsWith("unknown") ? null : init(p.transactionalId, 60_000, p.id, p.epoch));
-        each("AddPartitionsToTxn of " + who, ApiKeys.ADD_PARTITIONS_TO_TXN, v -> addPartitions(v, p, false, 0));
-        each("AddOffsetsToTxn of " + who, ApiKeys.ADD_OFFSETS_TO_TXN, v -> new AddOffsetsToTxnRequestData()
+        sweep("AddPartitionsToTxn of " + label, ApiKeys.ADD_PARTITIONS_TO_TXN, v -> addPartitions(v, p, false, 0));
+        sweep("AddOffsetsToTxn of " + label, ApiKeys.ADD_OFFSETS_TO_TXN, v -> new AddOffsetsToTxnRequestData()
             .setTransactionalId(p.transactionalId).setProducerId(p.id).setProducerEpoch((short) p.epoch).setGroupId("g"));
-        each("Produce of " + who, ApiKeys.PRODUCE, v -> produce(v, p, 0));
-        each("TxnOffsetCommit of " + who, ApiKeys.TXN_OFFSET_COMMIT, v -> commitOffset(p, -1, ""));
-        each("EndTxn of " + who, ApiKeys.END_TXN, v -> end(p, true));
+        sweep("Produce of " + label, ApiKeys.PRODUCE, v -> produce(v, p, 0));
+        sweep("TxnOffsetCommit of " + label, ApiKeys.TXN_OFFSET_COMMIT, v -> commitOffset(p, -1, ""));
+        sweep("EndTxn of " + label, ApiKeys.END_TXN, v -> end(p, true));
     }
 
-    private static void wrongStates() throws Exception {
-        Producer empty = begin(topic + "-empty");
-        each("commit without a transaction", ApiKeys.END_TXN, v -> end(empty, true));
-        for (boolean commits : new boolean[] {true, false}) {
-            Producer ended = begin(topic + "-ended-" + commits);
+    private static void invalidTransitions() throws Exception {
+        Producer empty = initProducer(topic + "-empty");
+        sweep("commit without a transaction", ApiKeys.END_TXN, v -> end(empty, true));
+        for (boolean commit : new boolean[] {true, false}) {
+            Producer ended = initProducer(topic + "-ended-" + commit);
             send(ApiKeys.ADD_PARTITIONS_TO_TXN, 3, addPartitions(3, ended, false, 0));
-            send(ApiKeys.END_TXN, 4, end(ended, commits));
-            each(commits ? "abort after the commit" : "commit after the abort", ApiKeys.END_TXN,
-                v -> v > 4 ? null : end(ended, !commits));
+            send(ApiKeys.END_TXN, 4, end(ended, commit));
+            sweep(commit ? "abort after the commit" : "commit after the abort", ApiKeys.END_TXN,
+                v -> v > 4 ? null : end(ended, !commit));
         }
     }
 
     private static void outsideTheTransaction() throws Exception {
-        Producer open = begin(topic + "-open");
+        Producer open = initProducer(topic + "-open");
         send(ApiKeys.ADD_PARTITIONS_TO_TXN, 3, addPartitions(3, open, false, 0));
-        each("Produce to a partition outside the transaction", ApiKeys.PRODUCE, v -> v > 11 ? null : produce(v, open, 1));
-        each("verification of a partition outside the transaction", ApiKeys.ADD_PARTITIONS_TO_TXN,
+        sweep("Produce to a partition outside the transaction", ApiKeys.PRODUCE, v -> v > 11 ? null : produce(v, open, 1));
+        sweep("verification of a partition outside the transaction", ApiKeys.ADD_PARTITIONS_TO_TXN,
             v -> v < 4 ? null : addPartitions(v, open, true, 1));
-        each("AddPartitionsToTxn of a missing partition", ApiKeys.ADD_PARTITIONS_TO_TXN,
+        sweep("AddPartitionsToTxn of a missing partition", ApiKeys.ADD_PARTITIONS_TO_TXN,
             v -> addPartitions(v, open, false, 0, 7));
-        each("TxnOffsetCommit of a group outside the transaction", ApiKeys.TXN_OFFSET_COMMIT,
+        sweep("TxnOffsetCommit of a group outside the transaction", ApiKeys.TXN_OFFSET_COMMIT,
             v -> v > 4 ? null : commitOffset(open, -1, ""));
         for (String group : List.of("g", "unknown"))
             send(ApiKeys.ADD_OFFSETS_TO_TXN, 3, new AddOffsetsToTxnRequestData().setTransactionalId(open.transactionalId)
                 .setProducerId(open.id).setProducerEpoch((short) open.epoch).setGroupId(group));
-        each("TxnOffsetCommit of an unknown member", ApiKeys.TXN_OFFSET_COMMIT,
+        sweep("TxnOffsetCommit of an unknown member", ApiKeys.TXN_OFFSET_COMMIT,
             v -> v < 3 ? null : commitOffset(open, 5, "nobody"));
-        each("TxnOffsetCommit of a member of an unknown group", ApiKeys.TXN_OFFSET_COMMIT, v -> v < 3 ? null
+        sweep("TxnOffsetCommit of a member of an unknown group", ApiKeys.TXN_OFFSET_COMMIT, v -> v < 3 ? null
             : ((TxnOffsetCommitRequestData) commitOffset(open, 5, "nobody")).setGroupId("unknown"));
-        each("TxnOffsetCommit for an unknown topic", ApiKeys.TXN_OFFSET_COMMIT, v -> {
+        sweep("TxnOffsetCommit for an unknown topic", ApiKeys.TXN_OFFSET_COMMIT, v -> {
             TxnOffsetCommitRequestData request = (TxnOffsetCommitRequestData) commitOffset(open, -1, "");
             request.topics().get(0).setName("missing").setTopicId(Uuid.ONE_UUID);
             return request;
         });
         send(ApiKeys.END_TXN, 4, end(open, false));
-        begin(open.transactionalId);  // this waits until the markers are written
+        initProducer(open.transactionalId);  // this waits until the markers are written
     }
 
-    /** The markers of coordinators and producers that have a successor. Only the first marker may be written. */
+    /** Sends markers from fenced coordinators and producers. Only the first marker may be written. */
     private static void markers() throws Exception {
         Producer p = new Producer(null, 4_000_000, 5);
-        each("a marker", ApiKeys.WRITE_TXN_MARKERS, v -> v > 1 ? null : marker(p, 0, 0));
-        each("a marker of a deposed coordinator", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, -1, 0));
-        each("a marker of a fenced producer", ApiKeys.WRITE_TXN_MARKERS,
+        sweep("a marker", ApiKeys.WRITE_TXN_MARKERS, v -> v > 1 ? null : marker(p, 0, 0));
+        sweep("a marker of a deposed coordinator", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, -1, 0));
+        sweep("a marker of a fenced producer", ApiKeys.WRITE_TXN_MARKERS,
             v -> marker(new Producer(null, p.id, p.epoch - 1), 0, 0));
-        each("a marker for a missing partition", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, 0, 7));
+        sweep("a marker for a missing partition", ApiKeys.WRITE_TXN_MARKERS, v -> marker(p, 0, 7));
     }
 
     // ---- requests
@@ -181,7 +181,7 @@ public final class WrongTransactions {
             .setProducerId(producerId).setProducerEpoch((short) epoch);
     }
 
-    private static ApiMessage addPartitions(int version, Producer p, boolean verifies, Integer... partitions) {
+    private static ApiMessage addPartitions(int version, Producer p, boolean verifyOnly, Integer... partitions) {
         var topics = new AddPartitionsToTxnTopicCollection();
         topics.add(new AddPartitionsToTxnTopic().setName(topic).setPartitions(List.of(partitions)));
         if (version < 4) {
@@ -190,7 +190,7 @@ public final class WrongTransactions {
         }
         var transactions = new AddPartitionsToTxnTransactionCollection();
         transactions.add(new AddPartitionsToTxnTransaction().setTransactionalId(p.transactionalId).setProducerId(p.id)
-            .setProducerEpoch((short) p.epoch).setVerifyOnly(verifies).setTopics(topics));
+            .setProducerEpoch((short) p.epoch).setVerifyOnly(verifyOnly).setTopics(topics));
         return new AddPartitionsToTxnRequestData().setTransactions(transactions);
     }
 
@@ -214,9 +214,9 @@ public final class WrongTransactions {
                 .setPartitions(List.of(new TxnOffsetCommitRequestPartition().setCommittedOffset(3)))));
     }
 
-    private static ApiMessage end(Producer p, boolean commits) {
+    private static ApiMessage end(Producer p, boolean commit) {
         return new EndTxnRequestData().setTransactionalId(p.transactionalId).setProducerId(p.id)
-            .setProducerEpoch((short) p.epoch).setCommitted(commits);
+            .setProducerEpoch((short) p.epoch).setCommitted(commit);
     }
 
     private static ApiMessage marker(Producer p, int coordinatorEpoch, int partition) {
@@ -227,9 +227,9 @@ public final class WrongTransactions {
 
     // ---- sending
 
-    /** Sends a request in every version, unless `request` returns null for it. Prints the errors, equal ones together. */
-    private static void each(String what, ApiKeys api, IntFunction<ApiMessage> request) throws Exception {
-        StringBuilder line = new StringBuilder(what).append(':');
+    /** Sends a request in every version, unless `request` returns null for it. Prints the errors, grouped by version range. */
+    private static void sweep(String label, ApiKeys api, IntFunction<ApiMessage> request) throws Exception {
+        StringBuilder line = new StringBuilder(label).append(':');
         String last = "";
         int first = 0;
         int latest = api.latestVersion(false);
@@ -251,33 +251,33 @@ public final class WrongTransactions {
         return names;
     }
 
-    private static Producer begin(String transactionalId) throws Exception {
+    private static Producer initProducer(String transactionalId) throws Exception {
         var response = (InitProducerIdResponse) send(ApiKeys.INIT_PRODUCER_ID, 4, init(transactionalId, 60_000, -1, -1));
         if (response.error() != Errors.NONE) throw new IllegalStateException(transactionalId + ": " + response.error());
         return new Producer(transactionalId, response.data().producerId(), response.data().producerEpoch());
     }
 
-    /** Repeats the request while the error is one that passes, for at most two minutes. */
+    /** Retries the request on transient errors, for up to two minutes. */
     private static AbstractResponse send(ApiKeys api, int version, ApiMessage data) throws Exception {
         long deadline = System.nanoTime() + 120_000_000_000L;
         while (true) {
-            AbstractResponse response = ask(api, (short) version, data);
-            if (response.errorCounts().keySet().stream().noneMatch(PASSING::contains) || System.nanoTime() > deadline) {
+            AbstractResponse response = sendOnce(api, (short) version, data);
+            if (response.errorCounts().keySet().stream().noneMatch(RETRIABLE::contains) || System.nanoTime() > deadline) {
                 return response;
             }
             Thread.sleep(20);
         }
     }
 
-    private static AbstractResponse ask(ApiKeys api, short version, ApiMessage data) throws Exception {
+    private static AbstractResponse sendOnce(ApiKeys api, short version, ApiMessage data) throws Exception {
         RequestHeader header = new RequestHeader(api, version, "wrong", 1);
         ByteBuffer request = AbstractRequest.parseRequest(api, version, MessageUtil.toByteBufferAccessor(data, version))
             .request.serializeWithHeader(header);
         out.writeInt(request.remaining());
         out.write(request.array(), request.arrayOffset() + request.position(), request.remaining());
         out.flush();
-        byte[] answer = new byte[in.readInt()];
-        in.readFully(answer);
-        return AbstractResponse.parseResponse(ByteBuffer.wrap(answer), header);
+        byte[] response = new byte[in.readInt()];
+        in.readFully(response);
+        return AbstractResponse.parseResponse(ByteBuffer.wrap(response), header);
     }
 }

@@ -1,5 +1,5 @@
-// Command line for kafka-go, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
-// All settings but the codec are kafka-go's defaults.
+// Command-line wrapper for kafka-go, with the same two commands as the other test clients: see
+// tests/programs/clients/README.md. All settings except the codec are kafka-go's defaults.
 package main
 
 import (
@@ -36,16 +36,16 @@ func must(err error) {
 func main() {
 	var o options
 	must(json.Unmarshal([]byte(os.Args[2]), &o))
-	until, finish := context.WithTimeout(context.Background(), 120*time.Second)
-	defer finish()
+	ctx, cancel := context.WithTimeout(context.Background(), 120*time.Second)
+	defer cancel()
 	if os.Args[1] == "produce" {
-		produce(until, o)
+		produce(ctx, o)
 	} else {
-		consume(until, o)
+		consume(ctx, o)
 	}
 }
 
-func produce(until context.Context, o options) {
+func produce(ctx context.Context, o options) {
 	var messages []kafka.Message
 	for records := json.NewDecoder(os.Stdin); ; {
 		var r struct{ K, V []byte }
@@ -60,16 +60,16 @@ func produce(until context.Context, o options) {
 	if o.Codec != "" {
 		must(writer.Compression.UnmarshalText([]byte(o.Codec)))
 	}
-	must(writer.WriteMessages(until, messages...))
+	must(writer.WriteMessages(ctx, messages...))
 	must(writer.Close())
 }
 
-func consume(until context.Context, o options) {
+func consume(ctx context.Context, o options) {
 	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{o.Bootstrap}, GroupID: o.Group, Topic: o.Topic})
 	for lines := json.NewEncoder(os.Stdout); o.Count > 0; o.Count-- {
-		message, err := reader.ReadMessage(until) // commits it
+		message, err := reader.ReadMessage(ctx) // also commits the offset
 		must(err)
-		key := append([]byte{}, message.Key...) // kafka-go returns nil for an empty one
+		key := append([]byte{}, message.Key...) // kafka-go returns nil for an empty key
 		must(lines.Encode(record{message.Partition, message.Offset, message.Time.UnixMilli(), key, message.Value, [][2]string{}}))
 	}
 	must(reader.Close())

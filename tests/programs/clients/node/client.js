@@ -1,10 +1,11 @@
-// Command line for KafkaJS, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
+// Command-line wrapper for KafkaJS, with the same two commands as the other test clients: see
+// tests/programs/clients/README.md.
 const { Kafka, CompressionTypes, CompressionCodecs, Partitioners, logLevel } = require("kafkajs");
 const { readFileSync } = require("fs");
 const SnappyCodec = require("kafkajs-snappy");
 CompressionCodecs[CompressionTypes.Snappy] = SnappyCodec;
 
-const [verb, text] = process.argv.slice(2);
+const [command, text] = process.argv.slice(2);
 const options = JSON.parse(text);
 const security = options.security || {};
 const file = (path) => (path ? readFileSync(path) : undefined);
@@ -18,7 +19,7 @@ const bytes = (base64) => (base64 === null || base64 === undefined ? null : Buff
 const base64 = (value) => (value === null || value === undefined ? null : Buffer.from(value).toString("base64"));
 const codecs = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP, snappy: CompressionTypes.Snappy };
 
-async function standardInput() {
+async function readRecords() {
   const chunks = [];
   for await (const chunk of process.stdin) chunks.push(chunk);
   return Buffer.concat(chunks).toString().split("\n").filter((line) => line.trim()).map((line) => JSON.parse(line));
@@ -28,15 +29,15 @@ async function produce() {
   const producer = kafka.producer({
     createPartitioner: Partitioners.DefaultPartitioner, idempotent: !!options.idempotent, allowAutoTopicCreation: true,
   });
-  const messages = (await standardInput()).map((r) => ({
+  const messages = (await readRecords()).map((r) => ({
     key: bytes(r.k), value: bytes(r.v), partition: r.p ?? undefined, timestamp: r.t ? String(r.t) : undefined,
     headers: Object.fromEntries((r.h || []).map(([name, value]) => [name, bytes(value)])),
   }));
   await producer.connect();
   const next = new Map();
   const acks = options.acks === "0" ? 0 : options.acks === "1" ? 1 : -1;
-  const answers = await producer.send({ topic: options.topic, messages, acks, compression: codecs[options.codec || "none"] });
-  for (const a of answers) next.set(a.partition, Number(a.baseOffset));
+  const results = await producer.send({ topic: options.topic, messages, acks, compression: codecs[options.codec || "none"] });
+  for (const a of results) next.set(a.partition, Number(a.baseOffset));
   await producer.disconnect();
   // KafkaJS returns only a base offset for each partition, not the offset of each record.
   for (const [partition, offset] of next) console.log(JSON.stringify({ p: partition, base: offset }));
@@ -71,7 +72,7 @@ async function consume() {
   for (const line of lines) console.log(JSON.stringify(line));
 }
 
-(verb === "produce" ? produce() : consume()).then(() => process.stdout.write("", () => process.exit(0)), (e) => {
+(command === "produce" ? produce() : consume()).then(() => process.stdout.write("", () => process.exit(0)), (e) => {
   console.error(e.stack);
   process.exit(1);
 });

@@ -1,9 +1,9 @@
-// Command line for @platformatic/kafka, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
-// All settings are the client's defaults.
+// Command-line wrapper for @platformatic/kafka, with the same two commands as the other test clients: see
+// tests/programs/clients/README.md. All settings are the client's defaults.
 import { Consumer, Producer } from "@platformatic/kafka";
 import { text } from "node:stream/consumers";
 
-const [verb, json] = process.argv.slice(2);
+const [command, json] = process.argv.slice(2);
 const options = JSON.parse(json);
 const common = { clientId: "platformatic", bootstrapBrokers: [options.bootstrap] };
 
@@ -19,14 +19,14 @@ async function produce() {
 async function consume() {
   const consumer = new Consumer({ ...common, groupId: options.group });
   const stream = await consumer.consume({ topics: [options.topic], mode: "committed", fallbackMode: "earliest", autocommit: false });
-  let left = options.count;
+  let remaining = options.count;
   for await (const message of stream) {
     await message.commit();
     console.log(JSON.stringify({ p: message.partition, o: Number(message.offset), t: Number(message.timestamp),
       k: message.key.toString("base64"), v: message.value.toString("base64"), h: [] }));
-    if (--left === 0) break;
+    if (--remaining === 0) break;
   }
   await consumer.close(true);
 }
 
-await (verb === "produce" ? produce() : consume());
+await (command === "produce" ? produce() : consume());

@@ -1,5 +1,5 @@
-// Command line for sarama, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
-// All settings but the codec are sarama's defaults.
+// Command-line wrapper for sarama, with the same two commands as the other test clients: see
+// tests/programs/clients/README.md. All settings except the codec are sarama's defaults.
 package main
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/IBM/sarama"
 )
 
-var printed sync.Mutex // each partition has a goroutine of its own
+var outputMu sync.Mutex // each partition is consumed by its own goroutine
 
 type options struct {
 	Bootstrap, Topic, Group, Codec string
@@ -48,13 +48,13 @@ func main() {
 
 func produce(o options) {
 	config := sarama.NewConfig()
-	config.Producer.Return.Successes = true // SyncProducer demands it
+	config.Producer.Return.Successes = true // required by SyncProducer
 	if o.Codec != "" {
 		must(config.Producer.Compression.UnmarshalText([]byte(o.Codec)))
 	}
 	producer, err := sarama.NewSyncProducer([]string{o.Bootstrap}, config)
 	must(err)
-	answers := json.NewEncoder(os.Stdout)
+	output := json.NewEncoder(os.Stdout)
 	for records := json.NewDecoder(os.Stdin); ; {
 		var r struct{ K, V []byte }
 		if err := records.Decode(&r); err == io.EOF {
@@ -65,15 +65,15 @@ func produce(o options) {
 		message := &sarama.ProducerMessage{Topic: o.Topic, Key: sarama.ByteEncoder(r.K), Value: sarama.ByteEncoder(r.V)}
 		partition, offset, err := producer.SendMessage(message)
 		must(err)
-		must(answers.Encode(record{Partition: partition, Offset: offset}))
+		must(output.Encode(record{Partition: partition, Offset: offset}))
 	}
 	must(producer.Close())
 }
 
-// member prints the records that it is given, and marks them as processed.
+// member prints the records it consumes and marks them as processed.
 type member struct {
 	left   int
-	finish context.CancelFunc
+	cancel context.CancelFunc
 }
 
 func (*member) Setup(sarama.ConsumerGroupSession) error   { return nil }
@@ -81,14 +81,14 @@ func (*member) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for message := range claim.Messages() {
-		printed.Lock()
+		outputMu.Lock()
 		must(json.NewEncoder(os.Stdout).Encode(record{message.Partition, message.Offset, message.Timestamp.UnixMilli(), message.Key,
 			message.Value, [][2]string{}}))
 		session.MarkMessage(message, "")
 		if m.left--; m.left == 0 {
-			m.finish()
+			m.cancel()
 		}
-		printed.Unlock()
+		outputMu.Unlock()
 	}
 	return nil
 }
@@ -98,8 +98,8 @@ func consume(o options) {
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	group, err := sarama.NewConsumerGroup([]string{o.Bootstrap}, o.Group, config)
 	must(err)
-	until, finish := context.WithTimeout(context.Background(), 120*time.Second)
-	defer finish()
-	must(group.Consume(until, []string{o.Topic}, &member{o.Count, finish}))
-	must(group.Close()) // commits what is marked
+	ctx, cancel := context.WithTimeout(context.Background(), 120*time.Second)
+	defer cancel()
+	must(group.Consume(ctx, []string{o.Topic}, &member{o.Count, cancel}))
+	must(group.Close()) // commits the marked offsets
 }

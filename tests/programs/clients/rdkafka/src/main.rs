@@ -1,4 +1,4 @@
-//! Command line for rdkafka, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
+//! Command-line wrapper for rdkafka, with the same two commands as the other test clients: see tests/programs/clients/README.md.
 //! All settings are rdkafka's defaults.
 use base64::{engine::general_purpose::STANDARD, Engine};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
@@ -11,7 +11,7 @@ use std::time::Duration;
 type Failure = Box<dyn std::error::Error>;
 
 fn text<'a>(options: &'a Value, name: &str) -> Result<&'a str, Failure> {
-    Ok(options[name].as_str().ok_or(format!("no {name}"))?)
+    Ok(options[name].as_str().ok_or(format!("missing {name}"))?)
 }
 
 fn main() -> Result<(), Failure> {
@@ -34,13 +34,13 @@ fn main() -> Result<(), Failure> {
     config.set("group.id", text(&options, "group")?).set("auto.offset.reset", "earliest");
     let consumer: BaseConsumer = config.set("enable.auto.commit", "false").create()?;
     consumer.subscribe(&[topic])?;
-    for read in consumer.iter().take(options["count"].as_u64().ok_or("no count")? as usize) {
-        let read = read?;
+    for message in consumer.iter().take(options["count"].as_u64().ok_or("missing count")? as usize) {
+        let message = message?;
         let text = |bytes: Option<&[u8]>| bytes.map(|b| STANDARD.encode(b));
         println!(
             "{}",
-            json!({"p": read.partition(), "o": read.offset(), "t": read.timestamp().to_millis(), "h": [],
-            "k": text(read.key()), "v": text(read.payload())})
+            json!({"p": message.partition(), "o": message.offset(), "t": message.timestamp().to_millis(), "h": [],
+            "k": text(message.key()), "v": text(message.payload())})
         );
     }
     consumer.commit_consumer_state(CommitMode::Sync)?;

@@ -1,5 +1,5 @@
-//! Command line for rskafka, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
-//! rskafka has neither groups nor a partitioner: this writes to partition 0 and reads it.
+//! Command-line wrapper for rskafka, with the same two commands as the other test clients: see tests/programs/clients/README.md.
+//! rskafka has neither consumer groups nor a partitioner, so this uses only partition 0.
 use base64::{engine::general_purpose::STANDARD, Engine};
 use rskafka::client::{
     partition::{Compression, UnknownTopicHandling},
@@ -12,15 +12,15 @@ use std::io::BufRead;
 type Failure = Box<dyn std::error::Error>;
 
 fn bytes(text: &Value) -> Result<Vec<u8>, Failure> {
-    Ok(STANDARD.decode(text.as_str().ok_or("no text")?)?)
+    Ok(STANDARD.decode(text.as_str().ok_or("expected a string")?)?)
 }
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Failure> {
     let arguments: Vec<String> = std::env::args().collect();
     let options: Value = serde_json::from_str(&arguments[2])?;
-    let client = ClientBuilder::new(vec![options["bootstrap"].as_str().ok_or("no bootstrap")?.into()]).build().await?;
-    let topic = options["topic"].as_str().ok_or("no topic")?;
+    let client = ClientBuilder::new(vec![options["bootstrap"].as_str().ok_or("missing bootstrap")?.into()]).build().await?;
+    let topic = options["topic"].as_str().ok_or("missing topic")?;
     let partition = client.partition_client(topic, 0, UnknownTopicHandling::Retry).await?;
 
     if arguments[1] == "produce" {
@@ -31,7 +31,7 @@ async fn main() -> Result<(), Failure> {
                 key: Some(bytes(&record["k"])?),
                 value: Some(bytes(&record["v"])?),
                 headers: Default::default(),
-                timestamp: chrono::DateTime::from_timestamp_millis(1_700_000_000_000).ok_or("no time")?,
+                timestamp: chrono::DateTime::from_timestamp_millis(1_700_000_000_000).ok_or("invalid timestamp")?,
             });
         }
         for offset in partition.produce(records, Compression::NoCompression).await? {
@@ -39,16 +39,16 @@ async fn main() -> Result<(), Failure> {
         }
         return Ok(());
     }
-    let (mut next, count) = (0, options["count"].as_i64().ok_or("no count")?);
+    let (mut next, count) = (0, options["count"].as_i64().ok_or("missing count")?);
     while next < count {
-        for read in partition.fetch_records(next, 1..1_000_000, 1000).await?.0 {
+        for entry in partition.fetch_records(next, 1..1_000_000, 1000).await?.0 {
             let text = |bytes: Option<Vec<u8>>| bytes.map(|b| STANDARD.encode(b));
             println!(
                 "{}",
-                json!({"p": 0, "o": read.offset, "t": read.record.timestamp.timestamp_millis(), "h": [],
-                "k": text(read.record.key), "v": text(read.record.value)})
+                json!({"p": 0, "o": entry.offset, "t": entry.record.timestamp.timestamp_millis(), "h": [],
+                "k": text(entry.record.key), "v": text(entry.record.value)})
             );
-            next = read.offset + 1;
+            next = entry.offset + 1;
         }
     }
     Ok(())
