@@ -1,8 +1,10 @@
-"""The console's back end and the doctor inside a node, under AddressSanitizer and UndefinedBehaviorSanitizer. A report ends the node."""
+"""Runs the console backend and the in-node doctor under AddressSanitizer and UndefinedBehaviorSanitizer. Any report
+aborts the node.
+"""
 import pytest
 
 from tests.default.test_console_api import test_groups  # noqa: F401
-from tests.default.test_console_limits import test_hostile_requests, test_large_replies  # noqa: F401
+from tests.default.test_console_limits import test_hostile_requests, test_large_responses_are_paginated  # noqa: F401
 from tests.harness.node import ROOT
 
 

@@ -1,7 +1,9 @@
-"""Nodes of four shards under ThreadSanitizer. The first race ends the node, which fails the case and leaves the report in its log.
+"""Runs four-shard nodes under ThreadSanitizer. The first race aborts the node, which fails the test and leaves the
+report in its log.
 
-These are those cases of the other suites in which threads meet: a request that goes from its connection's shard to others and to the
-quorum's, work off the shard (recompression, cold reads), limits that all shards count towards, compaction under load, starts and stops.
+These are the tests from other suites in which threads interact: requests forwarded from the connection's shard to
+other shards and the quorum's, offloaded work (recompression, cold reads), limits shared by all shards, compaction
+under load, startup and shutdown.
 """
 import pytest
 
@@ -14,9 +16,9 @@ from tests.clients.interop.test_recompression import test_append_time, test_ever
 from tests.clients.interop.test_topics import test_auto_created, test_recreated_topic  # noqa: F401
 from tests.default import test_wire
 from tests.default.test_bad_input import test_hostile_frames  # noqa: F401
-from tests.default.test_connections import test_creation_rate, test_listeners, test_max_connections, test_per_address  # noqa: F401
-from tests.default.test_console_limits import test_large_replies  # noqa: F401
-from tests.default.test_http import test_metrics, test_waiting_fetch  # noqa: F401
+from tests.default.test_connections import test_creation_rate, test_listeners, test_max_connections, test_max_connections_per_ip  # noqa: F401
+from tests.default.test_console_limits import test_large_responses_are_paginated  # noqa: F401
+from tests.default.test_http import test_metrics, test_delayed_fetch  # noqa: F401
 from tests.faults.test_compaction import check_kills_while_cleaning, test_group_offsets  # noqa: F401
 from tests.faults.test_crash import check_kills
 from tests.harness.node import ROOT
