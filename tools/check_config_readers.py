@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""Checks what schema/configs says of each key against the code. usage: check_config_readers.py SCHEMA_FOLDER SOURCES
+"""Checks the key annotations in schema/configs against the code.
 
-A key is effective if the node reads it: its name is in the code, and the field that it is copied to, if any, is used.
-Code that only validates or describes keys does not count. A key changes at run time if a function that gets the
-EffectiveConfig reads it, or if an effective key of topics or groups takes its default from it.
+Usage: check_config_readers.py SCHEMA_DIR SOURCES
+
+A key is effective if the node reads it: its name appears in the code, and the field that it is copied to, if any,
+is used. Code that only validates or describes keys does not count. A key is dynamic if it is read by a function
+that receives the EffectiveConfig, or if it provides the default for an effective topic or group config.
 """
 import pathlib
 import re
@@ -13,24 +15,24 @@ from dataclasses import dataclass
 from generate_configs import WITH_UPDATE, read_table
 
 CHECKED_TABLES = ("topic", "group", "client_metrics", *WITH_UPDATE)
-CLIENTS = ("cli/", "doctor/")  # they name keys of other nodes
-HTTP_PORT = ("cli/console/access.cc", "cli/node_metrics.cc")  # among them, but run by the node
+CLIENTS = ("cli/", "doctor/")  # these refer to the configs of other nodes
+HTTP_PORT = ("cli/console/access.cc", "cli/node_metrics.cc")  # under cli/, but run by the node
 VALIDATION = re.compile(r"metadata/config/(?!(dynamic_listeners|fill_node_config|listeners|node_config_rules|topic_defaults)\.cc)")
 FILLS = "metadata/config/fill_node_config.cc"
 TOPIC_FIELDS = "metadata/config/topic_defaults.cc"
-LISTENER_RULES = "metadata/config/dynamic_listeners.cc"  # hands the EffectiveConfig on, and validates
+LISTENER_RULES = "metadata/config/dynamic_listeners.cc"  # only validates and forwards the EffectiveConfig
 # The loader turns broker.id into node.id. The code that reads the listeners only validates early.start.listeners.
 EXCEPTIONS = {"broker.id", "early.start.listeners"}
 
 
 @dataclass
 class Definition:
-    """A function or constant at the top level of a source, without comments."""
+    """A top-level function or constant in a source file, with comments stripped."""
     path: str
     text: str
 
     @property
-    def folder(self):
+    def directory(self):
         return self.path.rpartition("/")[0]
 
     @property
@@ -54,7 +56,7 @@ def read_definitions(sources):
 
 
 def named_keys(definition, prefixes):
-    """The strings in a definition, also after the prefixes that its folder puts before them, such as "share."."""
+    """Returns a definition's string literals, with and without the prefixes used in its directory, such as "share."."""
     names = set(re.findall(r'"([a-z][a-z0-9.]*)"', definition.text))
     for group, name in re.findall(r'fill_limited\(read, "(group\.\w+)\.([\w.]+)"', definition.text):
         names |= {f"{group}.min.{name}", f"{group}.max.{name}"}
@@ -68,24 +70,24 @@ class Code:
                      and not (d.path.endswith("node_config_rules.cc") and not d.name.endswith("_log_dirs"))]
         self.used_fields = {field for d in self.all if not d.path.startswith("metadata/config/")
                             for field in re.findall(r"(?:\.|->)(\w+)\b(?! = )", d.text)}
-        for d in self.all:  # by methods of the configuration's structs
+        for d in self.all:  # fields used by methods of the config structs
             if d.path.startswith("metadata/config/") and d.path.endswith("_config.h"):
                 self.used_fields |= {word for body in re.findall(r"\bconst \{(.*?)\}", d.text, re.S) for word in re.findall(r"\w+", body)}
         prefixes = {}
         for d in self.node:
-            prefixes.setdefault(d.folder, set()).update(re.findall(r'"(\w+\.)(?:" \+|\{\}")', d.text))
+            prefixes.setdefault(d.directory, set()).update(re.findall(r'"(\w+\.)(?:" \+|\{\}")', d.text))
         constants = [d for d in self.node if re.match(r"\s*(static |inline )?constexpr [^(]*[={]", d.text) and d.path != TOPIC_FIELDS]
         self.readers = {}
         for d in self.node:
             if d.path in (TOPIC_FIELDS, LISTENER_RULES) or d in constants:
                 continue
-            used = [c for c in constants if c.folder == d.folder and '"' in c.text and re.search(rf"\b{c.name}\b", d.text)]
-            for name in set().union(*(named_keys(each, prefixes[d.folder]) for each in (d, *used))):
+            used = [c for c in constants if c.directory == d.directory and '"' in c.text and re.search(rf"\b{c.name}\b", d.text)]
+            for name in set().union(*(named_keys(definition, prefixes[d.directory]) for definition in (d, *used))):
                 self.readers.setdefault(name, []).append(d)
         self.dynamic = self.get_effective_config()
 
     def get_effective_config(self):
-        """The functions that get the EffectiveConfig, and those to which they hand settings."""
+        """Returns the functions that receive the EffectiveConfig, and those to which they pass settings."""
         found = [d for d in self.node if "EffectiveConfig" in d.head or re.search(r"\b(effective_config|dynamic_rate)\(", d.text)]
         take_settings = [d for d in self.node if re.search(r"(ConfigMap|Settings|Settings::Map)&? (?!file\b)\w+[,)]", d.head)]
         for caller in found:
@@ -113,22 +115,22 @@ class Code:
 
 
 def problems_of(tables, code):
-    defaults = {name for table in ("topic", "group") for key in tables[table] if key.standing == "effective" for name, _ in key.broker}
-    of_topics = {name for key in tables["topic"] if key.standing == "effective" for name, _ in key.broker}
+    defaults = {name for table in ("topic", "group") for key in tables[table] if key.support == "effective" for name, _ in key.broker}
+    topic_defaults = {name for key in tables["topic"] if key.support == "effective" for name, _ in key.broker}
     for table, keys in tables.items():
         for key in keys:
-            if key.standing == "classes" or key.name in EXCEPTIONS:
+            if key.support == "classes" or key.name in EXCEPTIONS:
                 continue
             if table == "topic":
                 is_read = code.reads_topic_key(key.name)
             else:
-                is_read = code.reads(key.name) or table in WITH_UPDATE and key.name in of_topics
-            if is_read != (key.standing == "effective"):
-                yield f"{table}: {key.name} is marked `{key.standing}`, but the code {'reads' if is_read else 'does not use'} it"
+                is_read = code.reads(key.name) or table in WITH_UPDATE and key.name in topic_defaults
+            if is_read != (key.support == "effective"):
+                yield f"{table}: {key.name} is marked `{key.support}`, but the code {'reads' if is_read else 'does not use'} it"
             elif is_read and table in WITH_UPDATE and key.update != "read-only":
                 changes = key.name in defaults or code.reads_at_run_time(key.name)
                 if changes == key.start_only:
-                    yield (f"{table}: {key.name} is marked `start-only`, but the code follows its changes" if changes else
+                    yield (f"{table}: {key.name} is marked `start-only`, but the code applies dynamic updates to it" if changes else
                            f"{table}: {key.name} is marked `{key.update}`, but the code does not read it from the EffectiveConfig")
 
 

@@ -9,17 +9,17 @@ NAME = r"(?:moldau|process)_[a-z_]+"
 
 def main():
     sources, page = map(pathlib.Path, sys.argv[1:])
-    made = set()
+    defined = set()
     for path in sources.rglob("*"):
         if path.suffix in (".cc", ".h") and not path.stem.endswith("_test"):
             # A metric is followed by its help text, or defined as a constant.
-            made.update(re.findall(rf'"({NAME})",\s*(?:\.help = )?"', path.read_text()))
-            made.update(re.findall(rf'constexpr const char\* \w+ = "({NAME})"', path.read_text()))
-    told = set(re.findall(rf"`({NAME})`", page.read_text()))
-    wrong = [f"{name} is not in {page}" for name in sorted(made - told)] + [f"{name} is in {page} but not in the sources" for name in sorted(told - made)]
-    print(*wrong, sep="\n", end="\n" if wrong else "")
-    print(f"metrics-page: {len(made & told)} passed, {len(wrong)} failed")
-    sys.exit(1 if wrong else 0)
+            defined.update(re.findall(rf'"({NAME})",\s*(?:\.help = )?"', path.read_text()))
+            defined.update(re.findall(rf'constexpr const char\* \w+ = "({NAME})"', path.read_text()))
+    documented = set(re.findall(rf"`({NAME})`", page.read_text()))
+    problems = [f"{name} is not in {page}" for name in sorted(defined - documented)] + [f"{name} is in {page} but not in the sources" for name in sorted(documented - defined)]
+    print(*problems, sep="\n", end="\n" if problems else "")
+    print(f"metrics-page: {len(defined & documented)} passed, {len(problems)} failed")
+    sys.exit(1 if problems else 0)
 
 
 main()

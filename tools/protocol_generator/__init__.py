@@ -1,1 +1,1 @@
-"""The parts of tools/generate_protocol.py: read the notation (notation), print C++ from it (everything else)."""
+"""Modules of tools/generate_protocol.py: `notation` parses the schemas, and the others generate C++."""

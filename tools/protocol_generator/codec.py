@@ -1,6 +1,6 @@
-"""Prints the sources that decode and encode messages. Every struct gets a `read` and a `write`, inner ones first."""
+"""Generates message decoders and encoders. Every struct gets a `read` and a `write`, nested structs first."""
 
-from .cpp import PREAMBLE, cpp_type, element_type, flexible, in_versions, is_optional, nullable, smallest_element, zero
+from .cpp import PREAMBLE, cpp_type, element_type, flexible, in_versions, is_optional, nullable, min_element_size, zero
 from .notation import NEVER_FLEXIBLE, SCALARS, Field, Message, Versions
 
 READ_SCALAR = {name: f"reader.{name}()" for name in SCALARS} | {
@@ -44,135 +44,135 @@ def guarded(condition: str, lines: list[str]) -> list[str]:
 
 def read_body(message: Message, fields: list[Field]) -> list[str]:
     lines = []
-    for one in fields:
-        if one.tag is None:
-            lines += guarded(in_versions(one.versions, message.versions), read_field(message, one))
+    for field in fields:
+        if field.tag is None:
+            lines += guarded(in_versions(field.versions, message.versions), read_field(message, field))
     if message.first_flexible == NEVER_FLEXIBLE:
         return lines
-    tagged = [one for one in fields if one.tag is not None]
+    tagged = [field for field in fields if field.tag is not None]
     is_flexible = flexible(message)
     condition = "" if is_flexible == "true" else is_flexible
     if not tagged:
         return lines + guarded(condition, ["reader.unknown_tagged_fields(message.unknown_tagged_fields);"])
     block = ["for (uint32_t left = reader.tagged_field_count(); left > 0 && !reader.failed(); --left) {",
              "  const auto tagged = reader.begin_tagged_field();"]
-    otherwise = ""
-    for one in tagged:
-        versions = in_versions(one.versions, Versions(max(message.versions.low, message.first_flexible),
+    else_prefix = ""
+    for field in tagged:
+        versions = in_versions(field.versions, Versions(max(message.versions.low, message.first_flexible),
                                                       message.versions.high))
-        test = f"tagged.tag == {one.tag}" + (f" && {versions}" if versions else "")
-        block += [f"  {otherwise}if ({test}) {{", *(f"    {line}" for line in read_field(message, one)), "  }"]
-        otherwise = "else "
+        test = f"tagged.tag == {field.tag}" + (f" && {versions}" if versions else "")
+        block += [f"  {else_prefix}if ({test}) {{", *(f"    {line}" for line in read_field(message, field)), "  }"]
+        else_prefix = "else "
     block += ["  else {", "    reader.unknown_tagged_field(tagged, message.unknown_tagged_fields);", "  }",
               "  reader.end_tagged_field(tagged);", "}"]
     return lines + guarded(condition, block)
 
 
-def read_field(message: Message, one: Field) -> list[str]:
-    target = f"message.{one.cpp_name}"
-    compact = flexible(message, one)
-    null = nullable(one)
-    if one.is_array:
-        function = "read_nullable_array" if is_optional(one) else "read_array"
-        arguments = f"reader, {target}, {compact}" + (f", {null}" if is_optional(one) else "")
-        return [f"{function}({arguments}, {smallest_element(one, message)}, "
-                f"[&]({element_type(one, message)}& element) {{ {read_element(message, one)} }});"]
-    if one.base == "records":
+def read_field(message: Message, field: Field) -> list[str]:
+    target = f"message.{field.cpp_name}"
+    compact = flexible(message, field)
+    null = nullable(field)
+    if field.is_array:
+        function = "read_nullable_array" if is_optional(field) else "read_array"
+        arguments = f"reader, {target}, {compact}" + (f", {null}" if is_optional(field) else "")
+        return [f"{function}({arguments}, {min_element_size(field, message)}, "
+                f"[&]({element_type(field, message)}& element) {{ {read_element(message, field)} }});"]
+    if field.base == "records":
         return [f"{target} = reader.records({compact}, {null});"]
-    if one.is_struct:
-        if not is_optional(one):
+    if field.is_struct:
+        if not is_optional(field):
             return [f"read(reader, {target}, version);"]
-        # Kafka marks a null struct in two ways: a signed byte, or in a tagged field a varint.
-        is_present = "reader.is_struct_present()" if one.tag is None else "reader.unsigned_varint() > 0"
-        return [f"if ({is_present}) read(reader, *({target} = {element_type(one, message)}{{}}), version);",
+        # Kafka marks a null struct with a signed byte, or with a varint in a tagged field.
+        is_present = "reader.is_struct_present()" if field.tag is None else "reader.unsigned_varint() > 0"
+        return [f"if ({is_present}) read(reader, *({target} = {element_type(field, message)}{{}}), version);",
                 f"else {target}.reset();"]
-    if one.base in ("string", "bytes"):
-        if is_optional(one):
-            return [f"{target} = reader.nullable_{one.base}({compact}, {null});"]
-        return [f"{target} = reader.{one.base}({compact});"]
-    return [f"{target} = {READ_SCALAR[one.base]};"]
+    if field.base in ("string", "bytes"):
+        if is_optional(field):
+            return [f"{target} = reader.nullable_{field.base}({compact}, {null});"]
+        return [f"{target} = reader.{field.base}({compact});"]
+    return [f"{target} = {READ_SCALAR[field.base]};"]
 
 
-def read_element(message: Message, one: Field) -> str:
-    if one.is_struct:
+def read_element(message: Message, field: Field) -> str:
+    if field.is_struct:
         return "read(reader, element, version);"
-    if one.base in ("string", "bytes"):
-        return f"element = reader.{one.base}({flexible(message, one)});"
-    return f"element = {READ_SCALAR[one.base]};"
+    if field.base in ("string", "bytes"):
+        return f"element = reader.{field.base}({flexible(message, field)});"
+    return f"element = {READ_SCALAR[field.base]};"
 
 
 # --- writing
 
 def write_body(message: Message, fields: list[Field]) -> list[str]:
     lines = []
-    for one in fields:
-        if one.tag is None:
-            lines += guarded(in_versions(one.versions, message.versions), write_field(message, one))
+    for field in fields:
+        if field.tag is None:
+            lines += guarded(in_versions(field.versions, message.versions), write_field(message, field))
     if message.first_flexible == NEVER_FLEXIBLE:
         return lines
-    tagged = [one for one in fields if one.tag is not None]
+    tagged = [field for field in fields if field.tag is not None]
     is_flexible = flexible(message)
     condition = "" if is_flexible == "true" else is_flexible
     if not tagged:
         return lines + guarded(condition, ["writer.unknown_tagged_fields(message.unknown_tagged_fields);"])
     block = ["TaggedFieldMerge tagged(writer, message.unknown_tagged_fields);"]
-    for one in tagged:
-        block.append(f"const bool has_{one.cpp_name} = {is_worth_writing(message, one)};")
-    count = " + ".join(f"has_{one.cpp_name}" for one in tagged)
+    for field in tagged:
+        block.append(f"const bool has_{field.cpp_name} = {tagged_write_condition(message, field)};")
+    count = " + ".join(f"has_{field.cpp_name}" for field in tagged)
     block.append(f"tagged.begin({count});")
-    for one in tagged:
-        block += [f"if (has_{one.cpp_name}) {{", f"  const auto start = tagged.begin_field({one.tag});",
-                  *(f"  {line}" for line in write_field(message, one)), "  tagged.end_field(start);", "}"]
+    for field in tagged:
+        block += [f"if (has_{field.cpp_name}) {{", f"  const auto start = tagged.begin_field({field.tag});",
+                  *(f"  {line}" for line in write_field(message, field)), "  tagged.end_field(start);", "}"]
     block.append("tagged.finish();")
     return lines + guarded(condition, block)
 
 
-def is_worth_writing(message: Message, one: Field) -> str:
-    """A tagged field that has its default stays out."""
-    versions = in_versions(one.versions, Versions(max(message.versions.low, message.first_flexible),
+def tagged_write_condition(message: Message, field: Field) -> str:
+    """Returns the C++ condition for writing a tagged field, which is omitted if it has its default value."""
+    versions = in_versions(field.versions, Versions(max(message.versions.low, message.first_flexible),
                                                   message.versions.high))
-    value = f"message.{one.cpp_name}"
-    if one.default == "null":
+    value = f"message.{field.cpp_name}"
+    if field.default == "null":
         differs = f"{value}.has_value()"
-    elif one.base == "records":
+    elif field.base == "records":
         differs = f"!{value}.is_null"
-    elif is_optional(one) or one.is_struct and not one.is_array or one.base == "uuid" and not one.is_array:
-        differs = f"!({value} == {cpp_type(one, message).removeprefix('std::optional<').removesuffix('>') if is_optional(one) else cpp_type(one, message)}{{}})"
-    elif one.is_array or one.base in ("string", "bytes"):
+    elif is_optional(field) or field.is_struct and not field.is_array or field.base == "uuid" and not field.is_array:
+        differs = f"!({value} == {cpp_type(field, message).removeprefix('std::optional<').removesuffix('>') if is_optional(field) else cpp_type(field, message)}{{}})"
+    elif field.is_array or field.base in ("string", "bytes"):
         differs = f"!{value}.empty()"
     else:
-        differs = f"{value} != {one.default or zero(one)}"
+        differs = f"{value} != {field.default or zero(field)}"
     return f"{versions} && {differs}" if versions else differs
 
 
-def write_field(message: Message, one: Field) -> list[str]:
-    value = f"message.{one.cpp_name}"
-    compact = flexible(message, one)
-    null = nullable(one)
-    if one.is_array:
-        function = "write_nullable_array" if is_optional(one) else "write_array"
-        arguments = f"writer, {value}, {compact}" + (f", {null}" if is_optional(one) else "")
-        return [f"{function}({arguments}, [&](const {element_type(one, message)}& element) "
-                f"{{ {write_element(message, one)} }});"]
-    if one.base == "records":
+def write_field(message: Message, field: Field) -> list[str]:
+    value = f"message.{field.cpp_name}"
+    compact = flexible(message, field)
+    null = nullable(field)
+    if field.is_array:
+        function = "write_nullable_array" if is_optional(field) else "write_array"
+        arguments = f"writer, {value}, {compact}" + (f", {null}" if is_optional(field) else "")
+        return [f"{function}({arguments}, [&](const {element_type(field, message)}& element) "
+                f"{{ {write_element(message, field)} }});"]
+    if field.base == "records":
         return [f"writer.records({value}, {compact}, {null});"]
-    if one.is_struct:
-        if not is_optional(one):
+    if field.is_struct:
+        if not is_optional(field):
             return [f"write(writer, {value}, version);"]
-        presence = f"writer.struct_presence({value}.has_value());" if one.tag is None else (
+        presence = f"writer.struct_presence({value}.has_value());" if field.tag is None else (
             f"writer.unsigned_varint({value}.has_value() ? 1 : 0);")
         return [presence, f"if ({value}) write(writer, *{value}, version);"]
-    if one.base in ("string", "bytes"):
-        method = "explanation" if one.cpp_name.endswith(("error_message", "status_detail")) else one.base
-        if is_optional(one):
+    if field.base in ("string", "bytes"):
+        method = "explanation" if field.cpp_name.endswith(("error_message", "status_detail")) else field.base
+        if is_optional(field):
             return [f"writer.nullable_{method}({value}, {compact}, {null});"]
         return [f"writer.{method}({value}, {compact});"]
-    return [WRITE_SCALAR[one.base].format(value) + ";"]
+    return [WRITE_SCALAR[field.base].format(value) + ";"]
 
 
-def write_element(message: Message, one: Field) -> str:
-    if one.is_struct:
+def write_element(message: Message, field: Field) -> str:
+    if field.is_struct:
         return "write(writer, element, version);"
-    if one.base in ("string", "bytes"):
-        return f"writer.{one.base}(element, {flexible(message, one)});"
-    return WRITE_SCALAR[one.base].format("element") + ";"
+    if field.base in ("string", "bytes"):
+        return f"writer.{field.base}(element, {flexible(message, field)});"
+    return WRITE_SCALAR[field.base].format("element") + ";"

@@ -1,10 +1,10 @@
-"""Which generated source a message goes to. A request and its response share one."""
+"""Assigns messages to generated source files. A request and its response share a file."""
 
 import zlib
 
 JSON_GROUP_COUNT = 3
 
-# What records, offset commits and transactions pass through. All other messages are cold (cmake/cold.cmake).
+# Messages on the hot paths for records, offset commits and transactions. All others are cold (cmake/cold.cmake).
 HOT = {
     "request_header", "response_header", "produce", "fetch", "list_offsets", "metadata", "share_fetch", "share_acknowledge",
     "offset_commit", "offset_commit_key", "offset_commit_value", "offset_fetch", "heartbeat", "consumer_group_heartbeat",
@@ -23,5 +23,5 @@ def is_hot(file_stem: str) -> bool:
 
 
 def json_group_of(file_stem: str) -> int:
-    """The hash keeps every other message where it was when one is added."""
+    """Hashing keeps existing assignments stable when a message is added."""
     return zlib.crc32(api_of(file_stem).encode()) % JSON_GROUP_COUNT

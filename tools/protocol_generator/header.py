@@ -1,4 +1,4 @@
-"""Prints the header of a message: plain structs, and the two functions that the codec templates call."""
+"""Generates a message's header file: plain structs, and the two functions that the codec templates call."""
 
 from .cpp import PREAMBLE, cpp_type, default_value
 from .notation import Field, Message
@@ -13,7 +13,7 @@ def message_header(message: Message) -> str:
         lines += ["", f"  struct {struct.name} {{"]
         lines += [f"    {line}" for line in members(struct.fields, struct.name)]
         if message.kind == "response":  # for protocol/response_budget.h
-            lines.append(f"    auto visit_fields(auto visit) const {{ return visit({', '.join(one.cpp_name for one in struct.fields)}); }}")
+            lines.append(f"    auto visit_fields(auto visit) const {{ return visit({', '.join(field.cpp_name for field in struct.fields)}); }}")
         lines += ["  };"]
     lines += [""] + [f"  {line}" for line in members(message.fields, message.name)]
     lines += ["};", "",
@@ -36,7 +36,7 @@ def constants(message: Message) -> list[str]:
 
 
 def members(fields: list[Field], owner: str) -> list[str]:
-    lines = [f"{cpp_type(one)} {one.cpp_name}{default_value(one)};" for one in fields]
+    lines = [f"{cpp_type(field)} {field.cpp_name}{default_value(field)};" for field in fields]
     lines.append("std::vector<TaggedField> unknown_tagged_fields;")
     lines.append(f"friend bool operator==(const {owner}&, const {owner}&) = default;")
     return lines

@@ -1,7 +1,8 @@
-"""Prints the tables of the messages' fields by which src/protocol/json turns messages into JSON and back, for vectors
-and for `log dump`."""
+"""Generates the field tables that src/protocol/json uses to convert messages to and from JSON, for test vectors and
+`log dump`.
+"""
 
-from .codec import is_worth_writing
+from .codec import tagged_write_condition
 from .cpp import PREAMBLE, cpp_type
 from .notation import NEVER_FLEXIBLE, Field, Message
 
@@ -19,26 +20,26 @@ def source(messages: list[Message]) -> str:
 
 
 def table(message: Message, fields: list[Field], type_name: str) -> list[str]:
-    """The fields of one struct, and the struct's own type."""
-    rows = [row(message, one, type_name) for one in fields]
+    """Generates one struct's field table and value type."""
+    rows = [row(message, field, type_name) for field in fields]
     if message.first_flexible != NEVER_FLEXIBLE:
         rows.append(f'{{"_unknownTaggedFields", offsetof({type_name}, unknown_tagged_fields), '
                     f"&value_type<std::vector<TaggedField>>, {type_name.split('::')[0]}::valid_versions}}")
     name = f"{type_name.replace('::', '_')}_fields"
     lines = [""]
     if rows:
-        lines += [f"constexpr FieldType {name}[] = {{", *(f"    {one}," for one in rows), "};"]
+        lines += [f"constexpr FieldType {name}[] = {{", *(f"    {entry}," for entry in rows), "};"]
     fields_of = f", .fields = {name}" if rows else ""
     return lines + ["template <>",
                     f"constexpr ValueType value_type<{type_name}>{{.kind = ValueKind::structure{fields_of}}};"]
 
 
-def row(message: Message, one: Field, type_name: str) -> str:
-    text = (f'{{"{one.name}", offsetof({type_name}, {one.cpp_name}), &value_type<{cpp_type(one, message)}>, '
-            f"{{{one.versions.low}, {one.versions.high}}}")
-    if one.tag is None:
+def row(message: Message, field: Field, type_name: str) -> str:
+    text = (f'{{"{field.name}", offsetof({type_name}, {field.cpp_name}), &value_type<{cpp_type(field, message)}>, '
+            f"{{{field.versions.low}, {field.versions.high}}}")
+    if field.tag is None:
         return text + "}"
-    condition = is_worth_writing(message, one)
+    condition = tagged_write_condition(message, field)
     if message.first_flexible > message.versions.low:
         condition = f"version >= {message.first_flexible} && {condition}"
     return (f"{text}, [](const void* untyped, [[maybe_unused]] int16_t version) {{ "

@@ -24,19 +24,19 @@ class Versions:
     def __contains__(self, version: int) -> bool:
         return self.low <= version <= self.high
 
-    def cut(self, other: "Versions") -> "Versions":
+    def intersect(self, other: "Versions") -> "Versions":
         return Versions(max(self.low, other.low), min(self.high, other.high))
 
 
 @dataclass
 class Field:
-    name: str  # as on the page: camelCase, the name in JSON
+    name: str  # camelCase, as in the schema and in JSON
     base: str  # a scalar, string, bytes, records, or the name of a struct
     is_array: bool
     nullable: Versions | None
     versions: Versions
     tag: int | None
-    is_plain: bool  # written as in versions that are not flexible, also in those that are
+    is_plain: bool  # uses the non-compact encoding even in flexible versions
     default: str | None
 
     @property
@@ -66,7 +66,7 @@ class Message:
     versions: Versions
     first_flexible: int
     fields: list[Field] = field(default_factory=list)
-    structs: dict[str, Struct] = field(default_factory=dict)  # in the order in which C++ needs them
+    structs: dict[str, Struct] = field(default_factory=dict)  # in dependency order
 
     @property
     def file_stem(self) -> str:
@@ -84,18 +84,18 @@ def snake_case(name: str) -> str:
 def parse_versions(text: str, outer: Versions) -> Versions:
     match = re.fullmatch(r"(\d+)(\+|-(\d+))?", text)
     if not match:
-        raise SchemaError(f"not a range of versions: {text}")
+        raise SchemaError(f"invalid version range: {text}")
     low = int(match[1])
     high = outer.high if match[2] == "+" else int(match[3]) if match[3] else low
     if not (outer.low <= low <= high <= outer.high):
-        raise SchemaError(f"versions {text} lie outside {outer.low}-{outer.high}")
+        raise SchemaError(f"versions {text} are outside {outer.low}-{outer.high}")
     return Versions(low, high)
 
 
 def parse_type(text: str, versions: Versions) -> tuple[str, bool, Versions | None]:
     match = re.fullmatch(r"(\[)?(\w+)(?(1)\])(\?([\d+-]*))?", text)
     if not match:
-        raise SchemaError(f"not a type: {text}")
+        raise SchemaError(f"invalid type: {text}")
     nullable = None
     if match[3]:
         nullable = parse_versions(match[4], versions) if match[4] else versions
@@ -103,43 +103,43 @@ def parse_type(text: str, versions: Versions) -> tuple[str, bool, Versions | Non
 
 
 def parse_field(line: str, outer: Versions) -> Field:
-    words = line.split()
+    tokens = line.split()
     default = None
-    if "=" in words:
-        at = words.index("=")
-        if len(words) != at + 2:
-            raise SchemaError("one word stands after =")
-        default = words[at + 1]
-        words = words[:at]
-    if len(words) < 2:
-        raise SchemaError("a field has a name and a type")
-    name, type_text, rest = words[0], words[1], words[2:]
+    if "=" in tokens:
+        index = tokens.index("=")
+        if len(tokens) != index + 2:
+            raise SchemaError("expected exactly one value after =")
+        default = tokens[index + 1]
+        tokens = tokens[:index]
+    if len(tokens) < 2:
+        raise SchemaError("a field needs a name and a type")
+    name, type_text, rest = tokens[0], tokens[1], tokens[2:]
     versions = outer
     if rest and rest[0][0].isdigit():
         versions = parse_versions(rest.pop(0), outer)
     tag = None
     is_plain = False
     while rest:
-        word = rest.pop(0)
-        if word == "tag" and rest:
+        token = rest.pop(0)
+        if token == "tag" and rest:
             tag = int(rest.pop(0))
-        elif word == "plain":
+        elif token == "plain":
             is_plain = True
         else:
-            raise SchemaError(f"unknown word: {word}")
+            raise SchemaError(f"unknown attribute: {token}")
     base, is_array, nullable = parse_type(type_text, versions)
     return Field(name, base, is_array, nullable, versions, tag, is_plain, default)
 
 
 def parse_first_line(path: Path, line: str) -> Message:
-    words = line.split()
-    if len(words) < 4 or words[0] not in KINDS or len(words) % 2:
-        raise SchemaError("the first line is: KIND NAME [key|type N] versions RANGE [flexible N+]")
-    facts = dict(zip(words[2::2], words[3::2]))
-    versions = parse_versions(facts["versions"], Versions(0, NEVER_FLEXIBLE))
-    flexible = int(facts["flexible"].rstrip("+")) if "flexible" in facts else NEVER_FLEXIBLE
-    key = facts.get("key", facts.get("type"))
-    return Message(path, path.parent.name, words[0], words[1], None if key is None else int(key), versions, flexible)
+    tokens = line.split()
+    if len(tokens) < 4 or tokens[0] not in KINDS or len(tokens) % 2:
+        raise SchemaError("the first line must be: KIND NAME [key|type N] versions RANGE [flexible N+]")
+    attributes = dict(zip(tokens[2::2], tokens[3::2]))
+    versions = parse_versions(attributes["versions"], Versions(0, NEVER_FLEXIBLE))
+    flexible = int(attributes["flexible"].rstrip("+")) if "flexible" in attributes else NEVER_FLEXIBLE
+    key = attributes.get("key", attributes.get("type"))
+    return Message(path, path.parent.name, tokens[0], tokens[1], None if key is None else int(key), versions, flexible)
 
 
 def parse_message(path: Path) -> Message:
@@ -147,9 +147,9 @@ def parse_message(path: Path) -> Message:
     number = 0
     try:
         message = parse_first_line(path, lines[0])
-        # One entry for each depth: what collects the fields there, and the versions in which they can exist.
-        collecting = [(0, message.fields, message.versions)]
-        finished: list[Struct] = []
+        # One entry per nesting level: its indentation, its field list, and the versions in which its fields can exist.
+        stack = [(0, message.fields, message.versions)]
+        declared: list[Struct] = []
         previous: Field | None = None
         for number, line in enumerate(lines[1:], start=1):
             text = line.split("#")[0].rstrip()
@@ -158,42 +158,42 @@ def parse_message(path: Path) -> Message:
             indent = len(text) - len(text.lstrip())
             if text.startswith("struct "):
                 struct = Struct(text.split()[1], message.versions)
-                finished.append(struct)
-                collecting = [(2, struct.fields, message.versions)]
+                declared.append(struct)
+                stack = [(2, struct.fields, message.versions)]
                 previous = None
                 continue
-            if indent > collecting[-1][0]:
+            if indent > stack[-1][0]:
                 if previous is None or not previous.is_struct:
-                    raise SchemaError("deeper than the line above, which is not a struct")
+                    raise SchemaError("unexpected indent: the previous field is not a struct")
                 struct = Struct(previous.base, previous.versions)
-                finished.append(struct)
-                collecting.append((indent, struct.fields, previous.versions))
-            while indent < collecting[-1][0]:
-                collecting.pop()
-            if indent != collecting[-1][0]:
-                raise SchemaError("indented unlike the lines around it")
-            previous = parse_field(text, collecting[-1][2])
-            collecting[-1][1].append(previous)
+                declared.append(struct)
+                stack.append((indent, struct.fields, previous.versions))
+            while indent < stack[-1][0]:
+                stack.pop()
+            if indent != stack[-1][0]:
+                raise SchemaError("inconsistent indentation")
+            previous = parse_field(text, stack[-1][2])
+            stack[-1][1].append(previous)
         number = 0
-        message.structs = in_order_of_need(message, {struct.name: struct for struct in finished})
+        message.structs = in_dependency_order(message, {struct.name: struct for struct in declared})
         check(message)
         return message
     except (SchemaError, KeyError, ValueError) as error:
         raise SchemaError(f"{path}:{number + 1}: {error}") from error
 
 
-def in_order_of_need(message: Message, structs: dict[str, Struct]) -> dict[str, Struct]:
+def in_dependency_order(message: Message, structs: dict[str, Struct]) -> dict[str, Struct]:
     ordered: dict[str, Struct] = {}
 
-    def visit(fields: list[Field], outside: tuple[str, ...]) -> None:
-        for one in fields:
-            if one.is_struct and one.base not in ordered:
-                if one.base not in structs:
-                    raise SchemaError(f"no struct {one.base}")
-                if one.base in outside:
-                    raise SchemaError(f"{one.base} contains itself")
-                visit(structs[one.base].fields, outside + (one.base,))
-                ordered[one.base] = structs[one.base]
+    def visit(fields: list[Field], ancestors: tuple[str, ...]) -> None:
+        for member in fields:
+            if member.is_struct and member.base not in ordered:
+                if member.base not in structs:
+                    raise SchemaError(f"unknown struct {member.base}")
+                if member.base in ancestors:
+                    raise SchemaError(f"{member.base} contains itself")
+                visit(structs[member.base].fields, ancestors + (member.base,))
+                ordered[member.base] = structs[member.base]
 
     visit(message.fields, ())
     return ordered
@@ -201,11 +201,11 @@ def in_order_of_need(message: Message, structs: dict[str, Struct]) -> dict[str, 
 
 def check(message: Message) -> None:
     for fields in [message.fields, *(struct.fields for struct in message.structs.values())]:
-        tags = [one.tag for one in fields if one.tag is not None]
+        tags = [member.tag for member in fields if member.tag is not None]
         if tags != sorted(set(tags)):
-            fields.sort(key=lambda one: (one.tag is not None, one.tag))
-        for one in fields:
-            if one.tag is not None and not message.is_flexible(one.versions.low):
-                raise SchemaError(f"{one.name} is tagged in a version that is not flexible")
-            if one.default == "null" and one.nullable is None:
-                raise SchemaError(f"{one.name} is never null but by default")
+            fields.sort(key=lambda member: (member.tag is not None, member.tag))
+        for member in fields:
+            if member.tag is not None and not message.is_flexible(member.versions.low):
+                raise SchemaError(f"{member.name} is tagged in a version that is not flexible")
+            if member.default == "null" and member.nullable is None:
+                raise SchemaError(f"{member.name} defaults to null but is not nullable")

@@ -1,4 +1,4 @@
-"""Prints a list of message types, for code that meets messages by name or number."""
+"""Generates a registry of message types, for lookup by name or number."""
 
 from .cpp import PREAMBLE
 from .notation import Message

@@ -1,4 +1,4 @@
-"""The tables of APIs and of error codes: reads schema/apis.table and schema/errors.table, prints enums and rows."""
+"""Parses schema/apis.table and schema/errors.table, and generates the API and error code enums and tables."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 from .cpp import PREAMBLE
 from .notation import Message, SchemaError, snake_case
 
-NOWHERE = (0, -1)
+UNSUPPORTED = (0, -1)
 
 
 @dataclass
@@ -45,7 +45,7 @@ def rows(path: Path, columns: int):
 
 
 def parse_range(text: str) -> tuple[int, int]:
-    return NOWHERE if text == "-" else tuple(int(end) for end in text.split("-"))
+    return UNSUPPORTED if text == "-" else tuple(int(end) for end in text.split("-"))
 
 
 def parse_apis(path: Path, messages: list[Message]) -> list[Api]:
@@ -59,7 +59,7 @@ def parse_apis(path: Path, messages: list[Message]) -> list[Api]:
         apis.append(Api(int(key), name, parse_range(broker), parse_range(controller), request,
                         responses[int(key)], set(flags[0].split()) if flags else set()))
     if requests:
-        raise SchemaError(f"{path}: lacks {', '.join(request.name for request in requests.values())}")
+        raise SchemaError(f"{path}: missing {', '.join(request.name for request in requests.values())}")
     return apis
 
 
@@ -71,7 +71,7 @@ def api_key_header(apis: list[Api]) -> str:
     lines = [PREAMBLE, "#pragma once", "", "#include <cstdint>", "#include <string_view>", "",
              "namespace moldau::protocol {", "", "enum class ApiKey : int16_t {"]
     lines += [f"  {api.enumerator} = {api.key}," for api in apis]
-    lines += ["};", "", "// Kafka's name of the API: Produce, ListOffsets, ...",
+    lines += ["};", "", "// Kafka's name for the API: Produce, ListOffsets, ...",
               "[[nodiscard]] std::string_view api_name(ApiKey key);", "",
               "}  // namespace moldau::protocol", ""]
     return "\n".join(lines)
@@ -110,13 +110,13 @@ def error_code_header(errors: list[Error]) -> str:
              "namespace moldau::protocol {", "", "enum class ErrorCode : int16_t {"]
     lines += [f"  {error.name} = {error.code}," for error in errors]
     lines += ["};", "",
-              "// Kafka's name of the code (UNKNOWN_TOPIC_OR_PARTITION); a code that Kafka lacks has that of -1.",
+              "// Kafka's name for the code (UNKNOWN_TOPIC_OR_PARTITION). Unknown codes map to UNKNOWN_SERVER_ERROR.",
               "[[nodiscard]] std::string_view error_name(ErrorCode code);",
-              "// The text that stands for the code where a response carries one and nothing better is known.",
+              "// The default error message, for responses that have no more specific one.",
               "[[nodiscard]] std::string_view error_message(ErrorCode code);",
-              "// Whether a client tries again.",
+              "// Whether a client should retry.",
               "[[nodiscard]] bool is_retriable(ErrorCode code);",
-              "// Whether a client fetches metadata before it does.",
+              "// Whether a client should refresh its metadata before retrying.",
               "[[nodiscard]] bool refreshes_metadata(ErrorCode code);",
               "// For gtest: name and number.",
               "void PrintTo(ErrorCode code, std::ostream* to);", "",
@@ -132,7 +132,7 @@ def error_code_source(errors: list[Error]) -> str:
              "constexpr Row rows[] = {"]
     for previous, error in zip([None, *errors], errors):
         if previous is not None and error.code != previous.code + 1:
-            raise SchemaError(f"error codes are not in a row at {error.code}")
+            raise SchemaError(f"error codes are not consecutive at {error.code}")
         text = error.message.replace("\\", "\\\\").replace('"', '\\"')
         lines.append(f'    {{"{error.name.upper()}", "{text}", {str("retriable" in error.flags).lower()}, '
                      f'{str("refresh" in error.flags).lower()}}},')
