@@ -1,7 +1,7 @@
 // `moldau consume --group`: consumes and prints records as a consumer group member.
 //
-// Records are printed on a thread of their own, because whoever reads the output may be slow (`| less`), and the member
-// keeps its place in the group meanwhile. Their offsets are committed once the output is flushed.
+// Records are printed on a separate thread, so that the member keeps sending heartbeats while a slow reader (`| less`)
+// blocks the output. Offsets are committed only after the output has been flushed.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// `moldau log salvage` and `moldau log repair-index`: recover a damaged partition while no node uses it.
+// `moldau log salvage` and `moldau log repair-index`: offline recovery of a corrupt partition.
 #include <fmt/format.h>
 
 #include <boost/json/array.hpp>

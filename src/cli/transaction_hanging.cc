@@ -1,5 +1,5 @@
-// Transactions that are open in a partition, but not at their coordinator: nothing will ever end them. Consumers of
-// committed records stop in front of them, and compaction does too.
+// Hanging transactions (KIP-664) are open in a partition but unknown to their coordinator, so no marker will ever be
+// written. They pin the last stable offset, which blocks read_committed consumers and compaction.
 #include <fmt/format.h>
 
 #include <algorithm>

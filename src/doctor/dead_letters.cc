@@ -1,4 +1,4 @@
-// Records that share groups have given up, and groups that do not keep what they give up.
+// Detects records that share groups have dead-lettered, and share groups without a working dead-letter topic.
 #include <fmt/format.h>
 
 #include <algorithm>

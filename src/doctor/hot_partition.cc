@@ -1,4 +1,5 @@
-// A partition that takes far more than its share of a topic's records, so that more consumers do not help.
+// Detects partitions that receive far more than their share of a topic's records, so that adding consumers does not
+// help.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Headers and settings that ask for delivery times or priorities where they have no effect.
+// Detects delivery time and priority headers or settings that have no effect.
 #include <fmt/format.h>
 
 #include <optional>

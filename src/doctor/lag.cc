@@ -1,4 +1,4 @@
-// Groups that read late, or so late that retention deletes what they have not read.
+// Detects consumer lag, including lag so large that retention deletes unconsumed records.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Topics whose acknowledged records a single failure may take.
+// Detects topics that can lose acknowledged records in a single failure.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Brokers that reject new clients for lack of memory. Those only see errors that they retry.
+// Detects brokers that reject new clients because memory is low. The clients see only retriable errors.
 #include <fmt/format.h>
 
 #include "doctor/detectors.h"

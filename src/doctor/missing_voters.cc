@@ -1,4 +1,5 @@
-// A metadata quorum that survives fewer losses than its operator expects. Clients notice nothing until the next one.
+// Detects a metadata quorum that tolerates fewer failures than its operator expects. Clients notice nothing until the
+// next failure.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,5 @@
-// Keys that live in several partitions, because clients with different hashes write them: their records have no order.
+// Detects keys that appear in several partitions because producers use different hash functions, which breaks per-key
+// ordering.
 #include <fmt/format.h>
 
 #include <algorithm>

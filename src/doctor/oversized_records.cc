@@ -1,4 +1,4 @@
-// Records larger than Kafka's default settings allow: somebody has raised the limits for them.
+// Detects records larger than Kafka's default limits, which implies that the limits were raised.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// A record that a group cannot get past.
+// Detects poison records, which a group cannot get past.
 #include <fmt/format.h>
 
 #include "doctor/detectors.h"

@@ -1,4 +1,4 @@
-// A group that rebalances again and again: meanwhile its members read little or nothing.
+// Detects groups that rebalance repeatedly, leaving their members little time to consume.
 #include <fmt/format.h>
 
 #include <algorithm>

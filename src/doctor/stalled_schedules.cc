@@ -1,4 +1,4 @@
-// Schedule topics whose due records are not delivered. Records that only wait for their time are no finding.
+// Detects schedule topics whose due records are not being delivered. Records that are not yet due are ignored.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Replicas that are offline or stay outside the ISR although their broker runs.
+// Detects replicas that are offline or remain outside the ISR although their broker is running.
 #include <fmt/format.h>
 
 #include <map>

@@ -1,4 +1,4 @@
-// Brokers that are down or do not answer, and partitions that refuse clients because of it.
+// Detects brokers that are down or unresponsive, and the partitions that are unavailable as a result.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,5 +1,4 @@
-// StreamsGroupHeartbeat and StreamsGroupDescribe (KIP-1071). There is no plugin for descriptions of topologies
-// (KIP-1331).
+// StreamsGroupHeartbeat and StreamsGroupDescribe (KIP-1071). Topology description plugins (KIP-1331) are not supported.
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -98,7 +98,7 @@ bool DiskFile::is_cached(uint64_t position, uint64_t size_bytes) const {
   MOLDAU_ASSERT(size_bytes > 0);
   if (mount_.in_memory) return true;
   const auto cached = cached_pages(position, size_bytes);
-  if (!cached) return true;  // then sendfile may wait
+  if (!cached) return true;  // unknown; sendfile may block
   static const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   const uint64_t end = position + size_bytes;
   if (*cached < (end + page - 1) / page - position / page) return false;
