@@ -25,7 +25,7 @@ using server::TestCluster;
 constexpr int32_t partitions_per_broker = 200;
 constexpr int64_t record_interval_ms = 10;
 constexpr int64_t steady_us = 5 * TestCluster::second_us;
-constexpr int lost_broker = 1;
+constexpr int failed_broker = 1;
 
 double thread_cpu_ms() {
   timespec now{};
@@ -37,9 +37,9 @@ class Run {
  public:
   // Indexes are small, because the simulated disk has no sparse files.
   explicit Run(int brokers) : brokers_(brokers), cluster_(brokers, 1, "log.index.size.max.bytes=1024\n") {
-    world_.wire().faults = {.slow = 0, .short_read = 0, .off = 0};
+    world_.wire().faults = {.slow = 0, .short_read = 0, .powered_off = 0};
     cluster_.machine(TestCluster::controller_id).disk_faults.slow = 0;
-    for (int id = 1; id <= brokers; ++id) cluster_.machine(id).disk_faults = {.latency_us_max = 100, .slow = 0};
+    for (int id = 1; id <= brokers; ++id) cluster_.machine(id).disk_faults = {.max_latency_us = 100, .slow = 0};
     world_.set_trace_sink([this](const std::string& line) { count(line); });
   }
   ~Run() { world_.set_trace_sink(nullptr); }
@@ -50,7 +50,7 @@ class Run {
                "controller CPU ms", "per broker", "per broker", "per broker");
     step("cluster startup", [this] { return all_brokers([this](int id) { return cluster_.is_ready(id); }); });
     cluster_.spawn_client([this](client::Cluster& client) { return create(client); });
-    step("create", [this] { return others_know(1, true) && others_know(2, true); });
+    step("create", [this] { return others_have_applied(1, true) && others_have_applied(2, true); });
     cluster_.spawn_client([this](client::Cluster& client) { return write(client); });
     step("write to all", [this] { return acknowledged_ == partitions(); });
     world_.run_for(steady_us);
@@ -61,11 +61,11 @@ class Run {
     world_.run_for(TestCluster::second_us);
 
     // The kernel closes a killed process's connections immediately; the simulated network may take five seconds.
-    world_.wire().break_connections(cluster_.machine(lost_broker).host);
-    cluster_.kill(lost_broker);
-    fail_over(lost_broker, "kill");
-    cluster_.ask_to_stop(lost_broker + 1);
-    fail_over(lost_broker + 1, "stop");
+    world_.wire().break_connections(cluster_.machine(failed_broker).host);
+    cluster_.kill(failed_broker);
+    fail_over(failed_broker, "kill");
+    cluster_.request_stop(failed_broker + 1);
+    fail_over(failed_broker + 1, "stop");
   }
 
  private:
@@ -82,8 +82,8 @@ class Run {
   void count(const std::string& line) {
     if (line.contains(" deliver ")) costs_.bytes += std::stoull(line.substr(line.rfind(' ')), nullptr, 16) >> 32;
     if (!line.contains(" turn 10.0.0.")) return;
-    turn_of_ = line.contains(" 10.0.0.100 ") ? &costs_.controller_cpu_ms : &costs_.brokers_cpu_ms;
-    turn_began_ms_ = thread_cpu_ms();
+    cpu_counter_ = line.contains(" 10.0.0.100 ") ? &costs_.controller_cpu_ms : &costs_.brokers_cpu_ms;
+    turn_start_ms_ = thread_cpu_ms();
   }
 
   // Counts the Fetch requests served by brokers, excluding metadata log fetches.
@@ -97,20 +97,20 @@ class Run {
   }
 
   void step(const std::string& name, const Condition& is_done) {
-    const int64_t began_us = world_.now_us();
+    const int64_t start_us = world_.now_us();
     const uint64_t fetches_before = fetches();
     costs_ = {};
     while (!is_done()) {
-      MOLDAU_ASSERT_MSG(world_.now_us() < began_us + 120 * TestCluster::second_us, "step timed out");
-      for (const Condition is_over = after(1000); !is_over();) {
-        turn_of_ = nullptr;
+      MOLDAU_ASSERT_MSG(world_.now_us() < start_us + 120 * TestCluster::second_us, "step timed out");
+      for (const Condition has_elapsed = after(1000); !has_elapsed();) {
+        cpu_counter_ = nullptr;
         world_.step();
-        if (turn_of_ != nullptr) *turn_of_ += thread_cpu_ms() - turn_began_ms_;
+        if (cpu_counter_ != nullptr) *cpu_counter_ += thread_cpu_ms() - turn_start_ms_;
       }
       for (int id = 1; id <= brokers_; ++id)
         if (server::Node* node = cluster_.starting_node(id)) nodes_[id] = node;
     }
-    fmt::print("{:<24}{:>14}{:>13}{:>12.0f}{:>12.1f}{:>12.1f}{:>19.1f}\n", name, (world_.now_us() - began_us) / 1000,
+    fmt::print("{:<24}{:>14}{:>13}{:>12.0f}{:>12.1f}{:>12.1f}{:>19.1f}\n", name, (world_.now_us() - start_us) / 1000,
                world_.wire().connections(), static_cast<double>(fetches() - fetches_before) / brokers_,
                static_cast<double>(costs_.bytes) / 1000 / brokers_, costs_.brokers_cpu_ms / brokers_,
                costs_.controller_cpu_ms);
@@ -120,13 +120,13 @@ class Run {
     return [this, end_us = world_.now_us() + duration_us] { return world_.now_us() >= end_us; };
   }
 
-  bool all_brokers(const std::function<bool(int)>& holds) const {
-    return std::ranges::all_of(std::views::iota(1, brokers_ + 1), holds);
+  bool all_brokers(const std::function<bool(int)>& predicate) const {
+    return std::ranges::all_of(std::views::iota(1, brokers_ + 1), predicate);
   }
 
   // Whether every other broker has applied metadata in which `broker` is in all its ISRs, or in none.
-  bool others_know(int broker, bool is_in_sync) const {
-    const auto is_right = [=](const metadata::Partition& partition) {
+  bool others_have_applied(int broker, bool is_in_sync) const {
+    const auto matches = [=](const metadata::Partition& partition) {
       return !partition.has_replica(broker) || (std::ranges::count(partition.isr, broker) > 0) == is_in_sync;
     };
     return all_brokers([&](int id) {
@@ -134,17 +134,17 @@ class Run {
       replicas::Replicas& replicas = nodes_.at(id)->broker().replicas;
       const metadata::MetadataImage& image = *replicas.first_shard().image;
       return replicas.applied_offset == image.offset.value() && image.partition_count > 0 &&
-             std::ranges::all_of(image.find_topic("t")->partitions, is_right);
+             std::ranges::all_of(image.find_topic("t")->partitions, matches);
     });
   }
 
-  void fail_over(int broker, const std::string& how) {
+  void fail_over(int broker, const std::string& stop_mode) {
     nodes_.erase(broker);
-    step("failover after " + how, [=, this] { return others_know(broker, false); });
+    step("failover after " + stop_mode, [=, this] { return others_have_applied(broker, false); });
     while (cluster_.machine(broker).is_running()) world_.step();
     world_.run_for(TestCluster::second_us);
     cluster_.start(broker);
-    step("start after " + how, [=, this] { return others_know(broker, true); });
+    step("start after " + stop_mode, [=, this] { return others_have_applied(broker, true); });
     world_.run_for(TestCluster::second_us);
   }
 
@@ -175,8 +175,8 @@ class Run {
   runtime::simulated::World& world_ = cluster_.world;
   std::map<int, server::Node*> nodes_;
   Costs costs_;
-  double* turn_of_ = nullptr;  // CPU counter of the node that is currently running
-  double turn_began_ms_ = 0;
+  double* cpu_counter_ = nullptr;  // CPU counter of the node that is currently running
+  double turn_start_ms_ = 0;
   int32_t acknowledged_ = 0;
   bool is_writing_ = false;
 };

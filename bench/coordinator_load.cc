@@ -55,7 +55,7 @@ struct Run {
 struct Commits {
   int64_t count = 0;
   int64_t retries = 0;  // requests sent before the previous transaction completed
-  std::vector<int64_t> took_us;
+  std::vector<int64_t> latencies_us;
 };
 
 class TransactionalProducer {
@@ -69,7 +69,7 @@ class TransactionalProducer {
     request.transactional_id = id_;
     request.transaction_timeout_ms = 60'000;
     while (true) {
-      const auto response = co_await session_.ask<protocol::InitProducerIdResponse>(request, 5);
+      const auto response = co_await session_.call<protocol::InitProducerIdResponse>(request, 5);
       producer_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
       if (response.error_code == ErrorCode::none) co_return;
       co_await sleep_until(Shard::current().now_us() + 50'000);  // __transaction_state is being created
@@ -78,11 +78,11 @@ class TransactionalProducer {
   task<void> write(Commits& commits) {
     const protocol::ProduceRequest request = make_request();
     while (true) {
-      const auto response = co_await session_.ask<protocol::ProduceResponse>(request, produce_version_2);
-      const ErrorCode error = worst(response);
+      const auto response = co_await session_.call<protocol::ProduceResponse>(request, transaction_v2_produce_version);
+      const ErrorCode error = first_error(response);
       if (error == ErrorCode::none) break;
       if (error != ErrorCode::concurrent_transactions && error != ErrorCode::not_enough_replicas)
-        must(error, "Produce");
+        check_ok(error, "Produce");
       ++commits.retries;
       co_await sleep_until(Shard::current().now_us() + 1'000);
     }
@@ -95,25 +95,25 @@ class TransactionalProducer {
     request.committed = true;
     const int64_t from_us = precise_us();
     while (true) {
-      const auto response = co_await session_.ask<protocol::EndTxnResponse>(request, 5);
+      const auto response = co_await session_.call<protocol::EndTxnResponse>(request, 5);
       if (response.error_code == ErrorCode::concurrent_transactions) {
         ++commits.retries;
         co_await sleep_until(Shard::current().now_us() + 1'000);
         continue;
       }
-      must(response.error_code, "EndTxn");
+      check_ok(response.error_code, "EndTxn");
       producer_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
       break;
     }
-    commits.took_us.push_back(precise_us() - from_us);
+    commits.latencies_us.push_back(precise_us() - from_us);
     ++commits.count;
     sequence_ = 0;
   }
 
  private:
-  static constexpr int16_t produce_version_2 = 12;  // first version that adds partitions implicitly
+  static constexpr int16_t transaction_v2_produce_version = 12;  // first version that adds partitions implicitly
 
-  static ErrorCode worst(const protocol::ProduceResponse& response) {
+  static ErrorCode first_error(const protocol::ProduceResponse& response) {
     for (const auto& topic : response.responses)
       for (const auto& partition : topic.partition_responses)
         if (partition.error_code != ErrorCode::none) return partition.error_code;
@@ -133,8 +133,8 @@ class TransactionalProducer {
                                       .producer_epoch = producer_.second,
                                       .base_sequence = sequence_,
                                       .is_transactional = true});
-      const int64_t mine = records / run_.partitions + (i < records % run_.partitions ? 1 : 0);
-      for (int64_t n = 0; n < mine; ++n)
+      const int64_t record_count = records / run_.partitions + (i < records % run_.partitions ? 1 : 0);
+      for (int64_t n = 0; n < record_count; ++n)
         builder.append(run_.environment.wall_clock_ms(), std::nullopt, ByteView(value));
       auto& partition = topic.partition_data.emplace_back();
       partition.index = static_cast<int32_t>(i);
@@ -174,9 +174,10 @@ task<void> run_transactions(Run& run) {
   run.start();
   for (int64_t i = 0; i < run.settings.number("producers", 1); ++i) scope.spawn(write_transactions(run, i, commits));
   co_await scope.join();
-  const double took = static_cast<double>(Shard::current().now_us() - run.started_us) / 1e6;
-  fmt::print("{{\"seconds\": {:.3f}, \"transactions\": {}, \"retries\": {}, \"p50_us\": {}, \"p99_us\": {}}}\n", took,
-             commits.count, commits.retries, percentile(commits.took_us, 0.5), percentile(commits.took_us, 0.99));
+  const double elapsed_s = static_cast<double>(Shard::current().now_us() - run.started_us) / 1e6;
+  fmt::print("{{\"seconds\": {:.3f}, \"transactions\": {}, \"retries\": {}, \"p50_us\": {}, \"p99_us\": {}}}\n",
+             elapsed_s, commits.count, commits.retries, percentile(commits.latencies_us, 0.5),
+             percentile(commits.latencies_us, 0.99));
 }
 
 // --- consumer group ---
@@ -185,18 +186,18 @@ struct Members {
   std::map<std::string, std::set<std::pair<Uuid, int32_t>>> owned;  // by member
   size_t partitions = 0;                                            // total owned partitions
   int64_t heartbeats = 0;
-  int64_t paused = 0;  // number of revocations
-  bool is_over = false;
+  int64_t revocations = 0;  // number of revocations
+  bool is_done = false;
 
-  void set(const std::string& member, std::set<std::pair<Uuid, int32_t>> now) {
+  void set(const std::string& member, std::set<std::pair<Uuid, int32_t>> assignment) {
     auto& before = owned[member];
-    partitions += now.size();
+    partitions += assignment.size();
     partitions -= before.size();
-    before = std::move(now);
+    before = std::move(assignment);
   }
 };
 
-task<void> be_member(Run& run, int64_t number, Members& members, const bool& leaves) {
+task<void> run_member(Run& run, int64_t number, Members& members, const bool& should_leave) {
   Session session(co_await connect(run.environment, run.server));
   protocol::ConsumerGroupHeartbeatRequest request;
   request.group_id = run.topic + "-group";
@@ -206,14 +207,14 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
   request.rebalance_timeout_ms = 300'000;
   request.subscribed_topic_names = {run.topic};
   request.topic_partitions.emplace();
-  while (!members.is_over) {
-    if (leaves) {
+  while (!members.is_done) {
+    if (should_leave) {
       request.member_epoch = -1;
-      co_await session.ask<protocol::ConsumerGroupHeartbeatResponse>(request, 1);
+      co_await session.call<protocol::ConsumerGroupHeartbeatResponse>(request, 1);
       members.set(request.member_id, {});
       co_return;
     }
-    const auto response = co_await session.ask<protocol::ConsumerGroupHeartbeatResponse>(request, 1);
+    const auto response = co_await session.call<protocol::ConsumerGroupHeartbeatResponse>(request, 1);
     ++members.heartbeats;
     if (response.error_code == ErrorCode::coordinator_not_available ||
         response.error_code == ErrorCode::not_coordinator ||
@@ -221,7 +222,7 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
       co_await sleep_until(Shard::current().now_us() + 200'000);
       continue;
     }
-    must(response.error_code, "ConsumerGroupHeartbeat");
+    check_ok(response.error_code, "ConsumerGroupHeartbeat");
     request.member_epoch = response.member_epoch;
     request.rebalance_timeout_ms = -1;
     request.subscribed_topic_names.reset();
@@ -231,8 +232,8 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
       for (const auto& topic : response.assignment->topic_partitions)
         for (const int32_t partition : topic.partitions) assigned.emplace(topic.topic_id, partition);
       const auto& before = members.owned[request.member_id];
-      const bool loses = !std::ranges::includes(assigned, before);
-      if (loses) ++members.paused;
+      const bool has_revocation = !std::ranges::includes(assigned, before);
+      if (has_revocation) ++members.revocations;
       members.set(request.member_id, std::move(assigned));
       // Like the Java client, acknowledge the new assignment immediately.
       request.topic_partitions.emplace();
@@ -252,7 +253,7 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
 }
 
 // Waits until all partitions are owned, and returns that time.
-task<int64_t> settled(const Run& run, const Members& members) {
+task<int64_t> wait_until_assigned(const Run& run, const Members& members) {
   while (std::cmp_not_equal(members.partitions, run.partitions))
     co_await sleep_until(Shard::current().now_us() + 5'000);
   co_return Shard::current().now_us();
@@ -261,27 +262,27 @@ task<int64_t> settled(const Run& run, const Members& members) {
 task<void> run_group(Run& run) {
   const int64_t count = run.settings.number("members", 1000);
   Members members;
-  bool leaves = false;
-  const bool stays = false;
+  bool should_leave = false;
+  const bool never_leave = false;
   runtime::Scope scope;
   run.start();
-  for (int64_t i = 0; i < count; ++i) scope.spawn(be_member(run, i, members, i == 0 ? leaves : stays));
-  const int64_t joined_us = co_await settled(run, members) - run.started_us;
+  for (int64_t i = 0; i < count; ++i) scope.spawn(run_member(run, i, members, i == 0 ? should_leave : never_leave));
+  const int64_t joined_us = co_await wait_until_assigned(run, members) - run.started_us;
   co_await sleep_until(Shard::current().now_us() + 15'000'000);  // let all members reach their target assignment
   std::fprintf(stderr, "settled\n");  // the caller measures the CPU time of heartbeats from here
   std::fflush(stderr);
   const int64_t heartbeats = members.heartbeats;
   co_await sleep_until(Shard::current().now_us() + run.seconds * 1'000'000);
-  const int64_t quiet = members.heartbeats - heartbeats;
+  const int64_t steady_heartbeats = members.heartbeats - heartbeats;
   std::fprintf(stderr, "leaving\n");
   std::fflush(stderr);
-  members.paused = 0;
-  leaves = true;
+  members.revocations = 0;
+  should_leave = true;
   while (!members.owned["member-000000"].empty()) co_await sleep_until(Shard::current().now_us() + 1'000);
   const int64_t left_us = Shard::current().now_us();
-  const int64_t resettled_us = co_await settled(run, members) - left_us;
-  fmt::print("{{\"joined_ms\": {}, \"heartbeats\": {}, \"settled_ms\": {}, \"paused\": {}}}\n", joined_us / 1000, quiet,
-             resettled_us / 1000, members.paused);
+  const int64_t resettled_us = co_await wait_until_assigned(run, members) - left_us;
+  fmt::print("{{\"joined_ms\": {}, \"heartbeats\": {}, \"settled_ms\": {}, \"paused\": {}}}\n", joined_us / 1000,
+             steady_heartbeats, resettled_us / 1000, members.revocations);
   std::fflush(stdout);
   std::_Exit(0);
 }
@@ -291,8 +292,8 @@ task<void> run_group(Run& run) {
 
 int main(int argc, char** argv) {
   using namespace moldau;
-  const std::string word = argc > 1 ? argv[1] : "";
-  if (word != "transactions" && word != "group") {
+  const std::string subcommand = argc > 1 ? argv[1] : "";
+  if (subcommand != "transactions" && subcommand != "group") {
     std::fprintf(
         stderr, "usage: moldau_coordinator_load transactions|group --server HOST:PORT --topic NAME [--KEY VALUE]...\n");
     return 2;
@@ -301,6 +302,6 @@ int main(int argc, char** argv) {
   const auto environment = runtime::make_real_environment({});
   environment->run([&]() -> runtime::task<void> {
     bench::Run run{.environment = *environment, .settings = settings};
-    co_await (word == "group" ? bench::run_group(run) : bench::run_transactions(run));
+    co_await (subcommand == "group" ? bench::run_group(run) : bench::run_transactions(run));
   });
 }

@@ -23,11 +23,11 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr int files_in_all = 64;
+constexpr int total_files = 64;
 constexpr int batches_per_file = 5;
 constexpr size_t batch_bytes = 16384 + 72;  // one record; ends inside a page, which the next append writes again
-constexpr off_t file_bytes_max = 16 << 20;  // models segment.bytes
-constexpr int files_kept = 2;               // models retention
+constexpr off_t max_file_bytes = 16 << 20;  // models segment.bytes
+constexpr int retained_files = 2;           // models retention
 
 // Deletes files on a separate thread, because some disks are slow to discard blocks.
 class Remover {
@@ -70,17 +70,17 @@ class Remover {
 
 class File {
  public:
-  explicit File(std::string path) : path_(std::move(path)) { begin_next(); }
+  explicit File(std::string path) : path_(std::move(path)) { open_next(); }
   ~File() { close(descriptor_); }
   File(const File&) = delete;
   File& operator=(const File&) = delete;
 
   void append(const std::vector<char>& batch, Remover& remover) {
-    if (size_bytes_ >= file_bytes_max) {
+    if (size_bytes_ >= max_file_bytes) {
       close(descriptor_);
-      if (number_ >= files_kept) remover.remove(path_of(number_ - files_kept));
+      if (number_ >= retained_files) remover.remove(path_of(number_ - retained_files));
       ++number_;
-      begin_next();
+      open_next();
     }
     MOLDAU_ASSERT(pwrite(descriptor_, batch.data(), batch.size(), size_bytes_) == static_cast<ssize_t>(batch.size()));
     size_bytes_ += static_cast<off_t>(batch.size());
@@ -89,7 +89,7 @@ class File {
 
  private:
   [[nodiscard]] std::string path_of(int number) const { return path_ + "-" + std::to_string(number); }
-  void begin_next() {
+  void open_next() {
     descriptor_ = open(path_of(number_).c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     MOLDAU_ASSERT(descriptor_ >= 0);
     size_bytes_ = 0;
@@ -101,10 +101,10 @@ class File {
 };
 
 // Returns the number of bytes made durable before `until`.
-uint64_t write_and_sync(const std::string& folder, int thread, int files_count, Clock::time_point until) {
+uint64_t write_and_sync(const std::string& directory, int thread, int files_count, Clock::time_point until) {
   std::vector<std::unique_ptr<File>> files;
   for (int i = 0; i < files_count; ++i)
-    files.push_back(std::make_unique<File>(folder + "/" + std::to_string(thread) + "-" + std::to_string(i)));
+    files.push_back(std::make_unique<File>(directory + "/" + std::to_string(thread) + "-" + std::to_string(i)));
   Remover remover;
   const std::vector<char> batch(batch_bytes, 'x');
   uint64_t total = 0;
@@ -117,13 +117,13 @@ uint64_t write_and_sync(const std::string& folder, int thread, int files_count, 
   return total;
 }
 
-void measure(const std::string& folder, int seconds, int threads_count) {
+void measure(const std::string& directory, int seconds, int threads_count) {
   const auto until = Clock::now() + std::chrono::seconds(seconds);
   std::vector<uint64_t> totals(static_cast<size_t>(threads_count));
   std::vector<std::thread> threads;
   for (int i = 0; i < threads_count; ++i)
     threads.emplace_back(
-        [&, i] { totals[static_cast<size_t>(i)] = write_and_sync(folder, i, files_in_all / threads_count, until); });
+        [&, i] { totals[static_cast<size_t>(i)] = write_and_sync(directory, i, total_files / threads_count, until); });
   for (std::thread& thread : threads) thread.join();
   uint64_t total = 0;
   for (const uint64_t bytes : totals) total += bytes;
@@ -136,7 +136,7 @@ void measure(const std::string& folder, int seconds, int threads_count) {
 int main(int argc, char** argv) {
   const int seconds = argc == 4 ? std::atoi(argv[2]) : 0;
   const int threads = argc == 4 ? std::atoi(argv[3]) : 0;
-  if (seconds < 1 || threads < 1 || threads > moldau::bench::files_in_all) {
+  if (seconds < 1 || threads < 1 || threads > moldau::bench::total_files) {
     std::fprintf(stderr, "moldau_disk_floor DIRECTORY SECONDS THREADS\n");
     return 2;
   }

@@ -38,13 +38,13 @@ struct FloorLog {
 };
 
 // Collects the responses to all frames of one read, and sends them together.
-struct Answers {
+struct ResponseBuffer {
   Bytes bytes;
   std::vector<OutputPart> parts;  // send() sets their views, because `bytes` may be reallocated until then
   std::vector<std::pair<size_t, size_t>> ranges;
   size_t done = 0;
 
-  void end_piece() {
+  void finish_part() {
     if (done < bytes.size()) {
       parts.push_back({});
       ranges.emplace_back(done, bytes.size() - done);
@@ -52,12 +52,12 @@ struct Answers {
     }
   }
   void add_file(const FilePtr& file, uint64_t position, uint64_t size) {
-    end_piece();
+    finish_part();
     parts.push_back({.bytes = {}, .file = file, .file_position = position, .file_size_bytes = size});
     ranges.emplace_back(0, 0);
   }
   task<bool> send(Connection& connection) {
-    end_piece();
+    finish_part();
     for (size_t i = 0; i < parts.size(); ++i)
       if (!parts[i].file) parts[i].bytes = ByteView(bytes).subspan(ranges[i].first, ranges[i].second);
     const bool sent = (co_await connection.write(parts)).has_value();
@@ -71,9 +71,9 @@ struct Answers {
 
 // Appends a response. Its deferred records, if any, are sent from the file.
 template <class Response>
-void answer(Answers& answers, int32_t correlation_id, const Response& response, int16_t version,
-            const FilePtr& file = {}, uint64_t position = 0) {
-  protocol::Writer writer(std::move(answers.bytes));
+void add_response(ResponseBuffer& output, int32_t correlation_id, const Response& response, int16_t version,
+                  const FilePtr& file = {}, uint64_t position = 0) {
+  protocol::Writer writer(std::move(output.bytes));
   const size_t length = writer.skip(4);
   writer.int32(correlation_id);
   writer.unsigned_varint(0);
@@ -83,17 +83,17 @@ void answer(Answers& answers, int32_t correlation_id, const Response& response, 
   const auto splices = writer.splices();
   Bytes all = writer.take();
   if (splices.empty() || splices[0].bytes == 0) {
-    answers.bytes = std::move(all);
+    output.bytes = std::move(all);
     return;
   }
   const Bytes tail(all.begin() + static_cast<ptrdiff_t>(splices[0].position), all.end());
   all.resize(splices[0].position);
-  answers.bytes = std::move(all);
-  answers.add_file(file, position, splices[0].bytes);
-  answers.bytes.insert(answers.bytes.end(), tail.begin(), tail.end());
+  output.bytes = std::move(all);
+  output.add_file(file, position, splices[0].bytes);
+  output.bytes.insert(output.bytes.end(), tail.begin(), tail.end());
 }
 
-task<void> produce(FloorLog& log, protocol::Reader& reader, int32_t correlation_id, Answers& answers) {
+task<void> produce(FloorLog& log, protocol::Reader& reader, int32_t correlation_id, ResponseBuffer& output) {
   const auto request = protocol::decode<protocol::ProduceRequest>(reader, produce_version);
   MOLDAU_ASSERT(request);
   protocol::ProduceResponse response;
@@ -117,18 +117,18 @@ task<void> produce(FloorLog& log, protocol::Reader& reader, int32_t correlation_
       partition_response.log_start_offset = 0;
     }
   }
-  answer(answers, correlation_id, response, produce_version);
+  add_response(output, correlation_id, response, produce_version);
   log.appended.notify_all();
 }
 
-task<void> fetch(FloorLog& log, protocol::Reader& reader, int32_t correlation_id, Answers& answers,
+task<void> fetch(FloorLog& log, protocol::Reader& reader, int32_t correlation_id, ResponseBuffer& output,
                  Connection& connection) {
   const auto request = protocol::decode<protocol::FetchRequest>(reader, fetch_version);
   MOLDAU_ASSERT(request);
   const auto& topic = request->topics.at(0);
   const auto& partition = topic.partitions.at(0);
   if (partition.fetch_offset >= log.end_offset) {
-    co_await answers.send(connection);
+    co_await output.send(connection);
     const int64_t deadline_us = runtime::Shard::current().now_us() + request->max_wait_ms * 1000;
     while (partition.fetch_offset >= log.end_offset && co_await log.appended.wait_until(deadline_us)) {
     }
@@ -150,14 +150,14 @@ task<void> fetch(FloorLog& log, protocol::Reader& reader, int32_t correlation_id
   partition_response.last_stable_offset = log.end_offset;
   partition_response.log_start_offset = 0;
   partition_response.records = protocol::Records::deferred(static_cast<uint32_t>(size));
-  answer(answers, correlation_id, response, fetch_version, log.file, position);
+  add_response(output, correlation_id, response, fetch_version, log.file, position);
 }
 
 task<void> serve(FloorLog& log, std::unique_ptr<Connection> connection) {
   FrameStream frames(*connection);
-  Answers answers;
+  ResponseBuffer output;
   while (co_await frames.fill()) {
-    while (const auto frame = frames.take()) {
+    while (const auto frame = frames.next_frame()) {
       protocol::Reader reader(*frame);
       const int16_t api = reader.int16();
       reader.int16();
@@ -165,11 +165,11 @@ task<void> serve(FloorLog& log, std::unique_ptr<Connection> connection) {
       reader.nullable_string(false, true);
       reader.unsigned_varint();
       if (api == 0)
-        co_await produce(log, reader, correlation_id, answers);
+        co_await produce(log, reader, correlation_id, output);
       else if (api == 1)
-        co_await fetch(log, reader, correlation_id, answers, *connection);
+        co_await fetch(log, reader, correlation_id, output, *connection);
     }
-    if (!co_await answers.send(*connection)) break;
+    if (!co_await output.send(*connection)) break;
   }
 }
 

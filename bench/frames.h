@@ -22,15 +22,15 @@ inline constexpr int16_t fetch_version = 12;
 class FrameStream {
  public:
   // Reads at most `max_read_bytes` from the connection per call.
-  explicit FrameStream(Connection& connection, size_t at_once = SIZE_MAX)
-      : connection_(connection), at_once_(at_once), buffer_(256 * 1024) {}
+  explicit FrameStream(Connection& connection, size_t max_read_bytes = SIZE_MAX)
+      : connection_(connection), max_read_bytes_(max_read_bytes), buffer_(256 * 1024) {}
 
   // Returns the next frame without its length prefix, or null if it is incomplete. Valid until the next fill().
-  std::optional<ByteView> take() {
-    const size_t have = end_ - begin_;
-    if (have < 4) return std::nullopt;
+  std::optional<ByteView> next_frame() {
+    const size_t buffered = end_ - begin_;
+    if (buffered < 4) return std::nullopt;
     const auto size = static_cast<size_t>(load_be<int32_t>(buffer_.data() + begin_));
-    if (have < 4 + size) return std::nullopt;
+    if (buffered < 4 + size) return std::nullopt;
     const ByteView frame = ByteView(buffer_).subspan(begin_ + 4, size);
     begin_ += 4 + size;
     return frame;
@@ -44,11 +44,11 @@ class FrameStream {
       begin_ = 0;
     }
     if (end_ >= 4) {
-      const size_t wanted = 4 + static_cast<size_t>(load_be<int32_t>(buffer_.data()));
-      if (buffer_.size() < wanted) buffer_.resize(wanted);
+      const size_t frame_bytes = 4 + static_cast<size_t>(load_be<int32_t>(buffer_.data()));
+      if (buffer_.size() < frame_bytes) buffer_.resize(frame_bytes);
     }
-    const MutableByteView room = MutableByteView(buffer_).subspan(end_);
-    const auto n = co_await connection_.read(room.first(std::min(room.size(), at_once_)));
+    const MutableByteView free_space = MutableByteView(buffer_).subspan(end_);
+    const auto n = co_await connection_.read(free_space.first(std::min(free_space.size(), max_read_bytes_)));
     if (!n || *n == 0) co_return false;
     end_ += *n;
     co_return true;
@@ -56,7 +56,7 @@ class FrameStream {
 
  private:
   Connection& connection_;
-  size_t at_once_;
+  size_t max_read_bytes_;
   Bytes buffer_;
   size_t begin_ = 0;
   size_t end_ = 0;

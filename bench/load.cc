@@ -60,14 +60,14 @@ struct Load {
   int64_t records = 0;
   int64_t bytes = 0;
   int64_t errors = 0;
-  std::vector<int64_t> latencies_us;  // from sending a record to its arrival at the consumer
-  std::vector<int64_t> answered_us;   // from sending a record to its acknowledgement
+  std::vector<int64_t> latencies_us;      // from sending a record to its arrival at the consumer
+  std::vector<int64_t> ack_latencies_us;  // from sending a record to its acknowledgement
 
   void start() {
     started_us = Shard::current().now_us();
     end_us = started_us + seconds * 1'000'000;
   }
-  [[nodiscard]] bool is_over() const {
+  [[nodiscard]] bool is_done() const {
     return Shard::current().now_us() >= end_us || bytes >= limit_bytes || records >= limit_records;
   }
 };
@@ -129,17 +129,17 @@ constexpr int64_t time_to_connect_us = 500'000;  // time for all connections to 
 struct Window {
   int64_t in_flight = 0;
   std::deque<int64_t> due_us;  // with --rate: scheduled send times of in-flight requests
-  bool over = false;
-  runtime::Signal answered;
+  bool is_finished = false;
+  runtime::Signal acknowledged;
   runtime::Signal sent;  // also signaled when done
 };
 
 task<void> send_all(Load& load, Connection& connection, ByteView frame, Window& window) {
   const int64_t limit = load.settings.number("in-flight", 5);
   std::vector<OutputPart> parts;
-  while (!load.is_over()) {
+  while (!load.is_done()) {
     if (window.in_flight >= limit) {
-      co_await window.answered.wait();
+      co_await window.acknowledged.wait();
       continue;
     }
     parts.assign(static_cast<size_t>(limit - window.in_flight), OutputPart{.bytes = frame, .file = {}});
@@ -147,12 +147,12 @@ task<void> send_all(Load& load, Connection& connection, ByteView frame, Window& 
     window.sent.notify_all();
     if (!co_await connection.write(parts)) break;
   }
-  window.over = true;
+  window.is_finished = true;
   window.sent.notify_all();
 }
 
 // Sends each request on schedule, even if earlier responses are outstanding.
-task<void> send_on_time(Load& load, int64_t index, Connection& connection, ByteView frame, Window& window) {
+task<void> send_at_rate(Load& load, int64_t index, Connection& connection, ByteView frame, Window& window) {
   const int64_t interval_us = connections_of(load) * 1'000'000 / load.settings.number("rate", 1);
   int64_t due_us = load.started_us + time_to_connect_us + interval_us * index / connections_of(load);
   runtime::Signal never;
@@ -163,11 +163,11 @@ task<void> send_on_time(Load& load, int64_t index, Connection& connection, ByteV
     window.sent.notify_all();
     if (!co_await send(connection, frame)) break;
   }
-  window.over = true;
+  window.is_finished = true;
   window.sent.notify_all();
 }
 
-task<void> produce_on(Load& load, int64_t index, int64_t now_ms) {
+task<void> run_producer(Load& load, int64_t index, int64_t now_ms) {
   const int64_t partition = index % load.partitions;
   const auto connection = co_await open(load, partition);
   const int64_t records = load.settings.number("records", 1);
@@ -177,21 +177,21 @@ task<void> produce_on(Load& load, int64_t index, int64_t now_ms) {
   FrameStream frames(*connection);
   Window window;
   runtime::Scope sender;
-  sender.spawn(load.settings.number("rate", 0) > 0 ? send_on_time(load, index, *connection, frame, window)
+  sender.spawn(load.settings.number("rate", 0) > 0 ? send_at_rate(load, index, *connection, frame, window)
                                                    : send_all(load, *connection, frame, window));
   while (true) {
     if (window.in_flight == 0) {
-      if (window.over) break;
+      if (window.is_finished) break;
       co_await window.sent.wait();
       continue;
     }
-    const ByteView answer = co_await receive(frames);
+    const ByteView response_frame = co_await receive(frames);
     ++load.requests;
     if (!window.due_us.empty()) {
-      load.answered_us.push_back(precise_us() - window.due_us.front());
+      load.ack_latencies_us.push_back(precise_us() - window.due_us.front());
       window.due_us.pop_front();
     }
-    if (produce_error(answer) != ErrorCode::none) {
+    if (produce_error(response_frame) != ErrorCode::none) {
       ++load.errors;
     } else {
       load.records += records;
@@ -199,7 +199,7 @@ task<void> produce_on(Load& load, int64_t index, int64_t now_ms) {
     }
     --window.in_flight;
     // The sender wakes only after all responses from this read are handled, so it sends the next requests together.
-    window.answered.notify_all();
+    window.acknowledged.notify_all();
   }
   co_await sender.join();
 }
@@ -211,10 +211,10 @@ Bytes fetch_frame(const Load& load, int64_t partition, int64_t offset, int32_t m
   request.max_bytes = max_bytes;
   auto& topic = request.topics.emplace_back();
   topic.topic = load.topic;
-  auto& wanted = topic.partitions.emplace_back();
-  wanted.partition = static_cast<int32_t>(partition);
-  wanted.fetch_offset = offset;
-  wanted.partition_max_bytes = max_bytes;
+  auto& fetch_partition = topic.partitions.emplace_back();
+  fetch_partition.partition = static_cast<int32_t>(partition);
+  fetch_partition.fetch_offset = offset;
+  fetch_partition.partition_max_bytes = max_bytes;
   return request_frame(request, fetch_version);
 }
 
@@ -241,20 +241,20 @@ int64_t for_each_batch(ByteView frame, int64_t offset, F f) {
   return offset;
 }
 
-task<void> fetch_on(Load& load, int64_t index) {
+task<void> run_consumer(Load& load, int64_t index) {
   const auto connection = co_await open(load, index % load.partitions);
   const auto max_bytes = static_cast<int32_t>(load.settings.number("bytes", 1 << 20));
   // Many kernels do not preempt a system call. Small reads let other processes on this core run sooner.
-  const int64_t at_once = load.settings.number("at-once", 0);
-  FrameStream frames(*connection, at_once > 0 ? static_cast<size_t>(at_once) : SIZE_MAX);
+  const int64_t max_read_bytes = load.settings.number("at-once", 0);
+  FrameStream frames(*connection, max_read_bytes > 0 ? static_cast<size_t>(max_read_bytes) : SIZE_MAX);
   int64_t offset = 0;
-  while (!load.is_over()) {
+  while (!load.is_done()) {
     co_await send(*connection, fetch_frame(load, index % load.partitions, offset, max_bytes));
-    const ByteView answer = co_await receive(frames);
-    const int64_t next =
-        for_each_batch(answer, offset, [&](ByteView batch) { load.records += load_be<int32_t>(batch.data() + 57); });
+    const ByteView response_frame = co_await receive(frames);
+    const int64_t next = for_each_batch(response_frame, offset,
+                                        [&](ByteView batch) { load.records += load_be<int32_t>(batch.data() + 57); });
     ++load.requests;
-    load.bytes += static_cast<int64_t>(answer.size());
+    load.bytes += static_cast<int64_t>(response_frame.size());
     offset = next == offset ? 0 : next;
   }
 }
@@ -268,19 +268,19 @@ task<void> consume_latencies(Load& load, int64_t offset, int64_t& received) {
   const int64_t expected = load.settings.number("rate", 1000) * load.seconds;
   while (received < expected && Shard::current().now_us() < load.end_us + 2'000'000) {
     co_await send(*connection, fetch_frame(load, 0, offset, 1 << 20));
-    const ByteView answer = co_await receive(frames);
+    const ByteView response_frame = co_await receive(frames);
     const int64_t now = precise_us();
-    offset = for_each_batch(answer, offset, [&](ByteView batch) {
+    offset = for_each_batch(response_frame, offset, [&](ByteView batch) {
       load.latencies_us.push_back(now - load_be<int64_t>(batch.data() + batch.size() - sent_at_from_end));
       ++received;
     });
   }
 }
 
-task<void> take_answers(FrameStream& frames, Load& load, const std::vector<int64_t>& sent_us, int64_t expected) {
+task<void> receive_acks(FrameStream& frames, Load& load, const std::vector<int64_t>& sent_us, int64_t expected) {
   for (int64_t i = 0; i < expected; ++i) {
     if (produce_error(co_await receive(frames)) != ErrorCode::none) ++load.errors;
-    load.answered_us.push_back(precise_us() - sent_us[static_cast<size_t>(i)]);
+    load.ack_latencies_us.push_back(precise_us() - sent_us[static_cast<size_t>(i)]);
     ++load.requests;
   }
 }
@@ -307,7 +307,7 @@ task<void> measure_latency(Load& load, int64_t now_ms) {
   int64_t received = 0;
   runtime::Scope scope;
   scope.spawn(consume_latencies(load, offset, received));
-  scope.spawn(take_answers(frames, load, sent_us, rate * load.seconds));
+  scope.spawn(receive_acks(frames, load, sent_us, rate * load.seconds));
   for (int64_t i = 0; i < rate * load.seconds; ++i) {
     const int64_t due_us = load.started_us + i * 1'000'000 / rate;
     runtime::Signal never;
@@ -332,33 +332,34 @@ task<void> create_topic(Load& load) {
   if (!response || response->topics.empty() || response->topics[0].error_code != ErrorCode::none) ++load.errors;
 }
 
-task<void> run(Load& load, std::string word, int64_t now_ms) {
-  const int64_t connections = word == "fetch" ? load.settings.number("connections", 4) : connections_of(load);
+task<void> run(Load& load, std::string subcommand, int64_t now_ms) {
+  const int64_t connections = subcommand == "fetch" ? load.settings.number("connections", 4) : connections_of(load);
   load.start();
   runtime::Scope scope;
-  if (word == "create") {
+  if (subcommand == "create") {
     co_await create_topic(load);
-  } else if (word == "latency") {
+  } else if (subcommand == "latency") {
     co_await measure_latency(load, now_ms);
   } else {
     for (int64_t i = 0; i < connections; ++i) {
-      if (word == "produce")
-        scope.spawn(produce_on(load, i, now_ms));
+      if (subcommand == "produce")
+        scope.spawn(run_producer(load, i, now_ms));
       else
-        scope.spawn(fetch_on(load, i));
+        scope.spawn(run_consumer(load, i));
     }
   }
   co_await scope.join();
-  const double took = static_cast<double>(Shard::current().now_us() - load.started_us) / 1e6;
-  const auto rate = [&](int64_t count) { return static_cast<double>(count) / took; };
+  const double elapsed_s = static_cast<double>(Shard::current().now_us() - load.started_us) / 1e6;
+  const auto rate = [&](int64_t count) { return static_cast<double>(count) / elapsed_s; };
   fmt::print(
       "{{\"seconds\": {:.3f}, \"requests\": {}, \"records\": {}, \"bytes\": {}, \"errors\": {}, \"requests_per_s\": "
       "{:.0f}, "
       "\"records_per_s\": {:.0f}, \"bytes_per_s\": {:.0f}, \"p50_us\": {}, \"p99_us\": {}, \"p999_us\": {}, "
       "\"answered_p50_us\": {}, \"answered_p99_us\": {}}}\n",
-      took, load.requests, load.records, load.bytes, load.errors, rate(load.requests), rate(load.records),
+      elapsed_s, load.requests, load.records, load.bytes, load.errors, rate(load.requests), rate(load.records),
       rate(load.bytes), percentile(load.latencies_us, 0.5), percentile(load.latencies_us, 0.99),
-      percentile(load.latencies_us, 0.999), percentile(load.answered_us, 0.5), percentile(load.answered_us, 0.99));
+      percentile(load.latencies_us, 0.999), percentile(load.ack_latencies_us, 0.5),
+      percentile(load.ack_latencies_us, 0.99));
 }
 
 }  // namespace
@@ -366,8 +367,8 @@ task<void> run(Load& load, std::string word, int64_t now_ms) {
 
 int main(int argc, char** argv) {
   using namespace moldau;
-  const std::string word = argc > 1 ? argv[1] : "";
-  if (word != "create" && word != "produce" && word != "fetch" && word != "latency") {
+  const std::string subcommand = argc > 1 ? argv[1] : "";
+  if (subcommand != "create" && subcommand != "produce" && subcommand != "fetch" && subcommand != "latency") {
     std::fprintf(stderr,
                  "usage: moldau_load create|produce|fetch|latency --server HOST:PORT --topic NAME [--KEY VALUE]...\n");
     return 2;
@@ -377,7 +378,7 @@ int main(int argc, char** argv) {
   int64_t errors = 0;
   environment->run([&]() -> runtime::task<void> {
     bench::Load load{.environment = *environment, .settings = settings};
-    co_await bench::run(load, word, environment->wall_clock_ms());
+    co_await bench::run(load, subcommand, environment->wall_clock_ms());
     errors = load.errors;
   });
   return errors == 0 ? 0 : 1;

@@ -55,19 +55,19 @@ Bytes text_batch(protocol::Codec codec, size_t bytes) {
 }
 
 struct Counts {
-  bool is_over = false;
+  bool is_done = false;
   uint64_t large = 0;
-  uint64_t small = 0;        // appends to the neighboring partition
-  uint64_t long_rounds = 0;  // with more than a millisecond of work
-  int64_t longest_round_us = 0;
+  uint64_t small = 0;       // appends to the neighboring partition
+  uint64_t long_turns = 0;  // with more than a millisecond of work
+  int64_t max_turn_us = 0;
 };
 
-task<void> append_repeatedly(Log& log, Bytes batch, Counts& counts, bool is_neighbour) {
-  while (!counts.is_over) {
+task<void> append_repeatedly(Log& log, Bytes batch, Counts& counts, bool is_neighbor) {
+  while (!counts.is_done) {
     Bytes sent = batch;
-    const auto answer = co_await log.append_as_leader({.records = sent, .leader_epoch = LeaderEpoch(0)});
-    MOLDAU_ASSERT_MSG(answer.has_value(), answer ? "" : answer.error().message.c_str());
-    ++(is_neighbour ? counts.small : counts.large);
+    const auto appended = co_await log.append_as_leader({.records = sent, .leader_epoch = LeaderEpoch(0)});
+    MOLDAU_ASSERT_MSG(appended.has_value(), appended ? "" : appended.error().message.c_str());
+    ++(is_neighbor ? counts.small : counts.large);
     co_await runtime::yield();
   }
 }
@@ -80,30 +80,30 @@ int64_t thread_cpu_us() {
 }
 
 // This task runs once per event loop turn, so the CPU time between two runs is the work of one turn.
-task<void> watch_rounds(Counts& counts) {
+task<void> watch_turns(Counts& counts) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t end_us = shard.read_clock_us() + duration_us;
   int64_t last_us = thread_cpu_us();
   while (shard.read_clock_us() < end_us) {
     co_await runtime::yield();
     const int64_t now_us = thread_cpu_us();
-    counts.longest_round_us = std::max(counts.longest_round_us, now_us - last_us);
-    if (now_us - last_us > 1000) ++counts.long_rounds;
+    counts.max_turn_us = std::max(counts.max_turn_us, now_us - last_us);
+    if (now_us - last_us > 1000) ++counts.long_turns;
     last_us = now_us;
   }
-  counts.is_over = true;
+  counts.is_done = true;
 }
 
-task<void> measure(runtime::Environment& environment, std::string folder, protocol::Codec codec) {
+task<void> measure(runtime::Environment& environment, std::string directory, protocol::Codec codec) {
   storage::OpenFiles open_files(environment.files(), 64);
-  const auto health = std::make_shared<storage::DirectoryHealth>(folder);
+  const auto health = std::make_shared<storage::DirectoryHealth>(directory);
   std::unique_ptr<Log> logs[2];
   for (int i = 0; i < 2; ++i) {
     storage::LogOptions options;
     options.environment = &environment;
     options.open_files = &open_files;
     options.health = health;
-    options.directory = folder + "/t-" + std::to_string(i);
+    options.directory = directory + "/t-" + std::to_string(i);
     options.topic = "t";
     options.partition = i;
     options.config.segment_bytes = 64 * 1024 * 1024;
@@ -116,12 +116,12 @@ task<void> measure(runtime::Environment& environment, std::string folder, protoc
   runtime::Scope scope;
   scope.spawn(append_repeatedly(*logs[0], text_batch(codec, 1024 * 1024), counts, false));
   scope.spawn(append_repeatedly(*logs[1], text_batch(protocol::Codec::none, 100), counts, true));
-  scope.spawn(watch_rounds(counts));
+  scope.spawn(watch_turns(counts));
   co_await scope.join();
   std::printf("neighbor %.0f appends/s; large %.0f batches/s; event loop turns over 1 ms: %llu, longest %lld us\n",
               static_cast<double>(counts.small) * 1e6 / duration_us,
-              static_cast<double>(counts.large) * 1e6 / duration_us,
-              static_cast<unsigned long long>(counts.long_rounds), static_cast<long long>(counts.longest_round_us));
+              static_cast<double>(counts.large) * 1e6 / duration_us, static_cast<unsigned long long>(counts.long_turns),
+              static_cast<long long>(counts.max_turn_us));
   for (const auto& log : logs) co_await log->abandon();
 }
 

@@ -27,23 +27,23 @@ class Settings {
   Settings(int argc, char** argv) {
     for (int i = 2; i + 1 < argc; i += 2) values_[std::string(argv[i]).substr(2)] = argv[i + 1];
   }
-  [[nodiscard]] std::string text(const char* name, const char* otherwise) const {
+  [[nodiscard]] std::string text(const char* name, const char* fallback) const {
     const auto found = values_.find(name);
-    return found == values_.end() ? otherwise : found->second;
+    return found == values_.end() ? fallback : found->second;
   }
-  [[nodiscard]] int64_t number(const char* name, int64_t otherwise) const {
+  [[nodiscard]] int64_t number(const char* name, int64_t fallback) const {
     const auto found = values_.find(name);
-    return found == values_.end() ? otherwise : std::atoll(found->second.c_str());
+    return found == values_.end() ? fallback : std::atoll(found->second.c_str());
   }
 
  private:
   std::map<std::string, std::string> values_;
 };
 
-inline int64_t percentile(std::vector<int64_t>& values, double part) {
+inline int64_t percentile(std::vector<int64_t>& values, double fraction) {
   if (values.empty()) return 0;
   std::ranges::sort(values);
-  return values[std::min(values.size() - 1, static_cast<size_t>(part * static_cast<double>(values.size())))];
+  return values[std::min(values.size() - 1, static_cast<size_t>(fraction * static_cast<double>(values.size())))];
 }
 
 // Reads the system's clock, because the shard's own clock advances only once per turn of its loop.
@@ -72,7 +72,7 @@ inline task<bool> send(Connection& connection, ByteView bytes) {
 
 inline task<ByteView> receive(FrameStream& frames) {
   while (true) {
-    if (const auto frame = frames.take()) co_return *frame;
+    if (const auto frame = frames.next_frame()) co_return *frame;
     if (!co_await frames.fill()) {
       std::fprintf(stderr, "the server closed a connection\n");
       std::_Exit(1);
@@ -87,12 +87,12 @@ class Session {
       : connection_(std::move(connection)), frames_(*connection_) {}
 
   template <class Response, class Request>
-  task<Response> ask(const Request& request, int16_t version) {
+  task<Response> call(const Request& request, int16_t version) {
     const Bytes frame = request_frame(request, version);
     co_await send(*connection_, frame);
-    const ByteView answer = co_await receive(frames_);
+    const ByteView response_frame = co_await receive(frames_);
     auto response =
-        protocol::decode<Response>(response_body(answer, version >= Request::first_flexible_version), version);
+        protocol::decode<Response>(response_body(response_frame, version >= Request::first_flexible_version), version);
     if (!response) {
       std::fprintf(stderr, "cannot decode a response\n");
       std::_Exit(1);
@@ -110,9 +110,9 @@ inline task<void> sleep_until(int64_t us) {
   while (co_await never.wait_until(us)) continue;
 }
 
-inline void must(protocol::ErrorCode error, const char* what) {
+inline void check_ok(protocol::ErrorCode error, const char* operation) {
   if (error == protocol::ErrorCode::none) return;
-  std::fprintf(stderr, "%s failed with error %d\n", what, static_cast<int>(error));
+  std::fprintf(stderr, "%s failed with error %d\n", operation, static_cast<int>(error));
   std::_Exit(1);
 }
 
@@ -123,7 +123,7 @@ inline task<void> find_coordinator(Session& session, const std::string& key, int
   request.key_type = type;
   request.coordinator_keys = {key};
   while (true) {
-    const auto response = co_await session.ask<protocol::FindCoordinatorResponse>(request, 4);
+    const auto response = co_await session.call<protocol::FindCoordinatorResponse>(request, 4);
     if (!response.coordinators.empty() && response.coordinators[0].error_code == protocol::ErrorCode::none) co_return;
     co_await sleep_until(runtime::Shard::current().now_us() + 50'000);
   }

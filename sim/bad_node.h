@@ -16,20 +16,20 @@ namespace moldau::sim {
 
 class BadNode {
  public:
-  BadNode(runtime::simulated::World& world, Server& broker, UncleanEnds& unclean_ends);
+  BadNode(runtime::simulated::World& world, Server& broker, CrashPolicy& crash_policy);
 
   Server& broker;
 
   // Corrupts a file while the broker is running, or after stopping or killing it.
-  void strike();
+  void inject_fault();
 
  private:
-  void damage();
-  [[nodiscard]] std::optional<Damage> draw_damage(const Files& files);
-  void look_after(int complaints);
+  void corrupt();
+  [[nodiscard]] std::optional<Corruption> draw_corruption(const Files& files);
+  void monitor_health(int failed_checks);
 
   runtime::simulated::World& world_;
-  UncleanEnds& unclean_ends_;
+  CrashPolicy& crash_policy_;
   Files older_;  // the volume before the last corruption
 };
 

@@ -19,7 +19,7 @@ void Clients::kill(const std::string& host) {
     return;
   }
   world_.after(world_.random().between(50'000, 3'000'000), [this, &client] {
-    if (may_return_) boot(client);
+    if (may_restart_) boot(client);
   });
 }
 

@@ -21,7 +21,7 @@ class Clients {
   void add(const std::string& host, Main main, bool is_member = false);
   void kill(const std::string& host);
   // From now on, killed clients are not restarted.
-  void let_end() { may_return_ = false; }
+  void disable_restarts() { may_restart_ = false; }
 
   [[nodiscard]] std::vector<std::string> hosts() const;
   [[nodiscard]] bool is_running(const std::string& host) const { return clients_.at(host).machine->is_running(); }
@@ -38,7 +38,7 @@ class Clients {
   runtime::simulated::World& world_;
   std::map<std::string, Client> clients_;  // by host
   int members_left_ = 0;
-  bool may_return_ = true;
+  bool may_restart_ = true;
 };
 
 }  // namespace moldau::sim

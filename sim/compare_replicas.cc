@@ -24,18 +24,18 @@ struct Replica {
   int32_t broker = -1;
   int64_t log_start = -1;
   int64_t high_watermark = -1;
-  std::map<int64_t, Bytes> batches;              // by last offset
-  std::map<Bytes, std::optional<Bytes>> newest;  // for compacted logs: the latest value of each key
+  std::map<int64_t, Bytes> batches;                     // by last offset
+  std::map<Bytes, std::optional<Bytes>> latest_values;  // for compacted logs: the latest value of each key
 };
 
-struct Asked {
+struct FetchTarget {
   TopicPartition partition;
   Uuid topic_id;
   int64_t offset = 0;
 };
 
 // Fetches once and adds the data to `replica`. Returns the next fetch offset or an error.
-task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica, Asked asked) {
+task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica, FetchTarget target) {
   FetchRequest request;
   request.replica_id = request.replica_state.replica_id = replicas::debugging_consumer_id;
   request.max_bytes = 1 << 20;
@@ -44,65 +44,66 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
   constexpr auto isolation = client::Isolation::read_committed;
   request.isolation_level = static_cast<int8_t>(isolation);
   auto& topic = request.topics.emplace_back();
-  topic.topic = asked.partition.topic;
-  topic.topic_id = asked.topic_id;
-  auto& wanted = topic.partitions.emplace_back();
-  wanted.partition = asked.partition.partition;
-  wanted.fetch_offset = asked.offset;
-  wanted.partition_max_bytes = 1 << 20;
+  topic.topic = target.partition.topic;
+  topic.topic_id = target.topic_id;
+  auto& partition_request = topic.partitions.emplace_back();
+  partition_request.partition = target.partition.partition;
+  partition_request.fetch_offset = target.offset;
+  partition_request.partition_max_bytes = 1 << 20;
   const auto broker = co_await cluster.broker(replica.broker);
   if (!broker) co_return fail(broker.error().message);
-  const auto reply = co_await (*broker)->call<FetchResponse>(std::move(request));
-  if (!reply) co_return fail(reply.error().message);
-  if (reply->message.responses.empty() || reply->message.responses.front().partitions.empty())
+  const auto response = co_await (*broker)->call<FetchResponse>(std::move(request));
+  if (!response) co_return fail(response.error().message);
+  if (response->message.responses.empty() || response->message.responses.front().partitions.empty())
     co_return fail(fmt::format("broker {} returned an empty Fetch response", replica.broker));
-  const FetchResponse::PartitionData& answer = reply->message.responses.front().partitions.front();
-  if (answer.error_code != protocol::ErrorCode::none)
-    co_return fail(fmt::format("broker {} at offset {}: {}", replica.broker, asked.offset,
-                               protocol::error_name(answer.error_code)));
-  replica.log_start = answer.log_start_offset;
-  replica.high_watermark = answer.high_watermark;
-  protocol::BatchCursor batches(answer.records.bytes);
+  const FetchResponse::PartitionData& data = response->message.responses.front().partitions.front();
+  if (data.error_code != protocol::ErrorCode::none)
+    co_return fail(fmt::format("broker {} at offset {}: {}", replica.broker, target.offset,
+                               protocol::error_name(data.error_code)));
+  replica.log_start = data.log_start_offset;
+  replica.high_watermark = data.high_watermark;
+  protocol::BatchCursor batches(data.records.bytes);
   while (true) {
     const auto batch = batches.next();
-    if (!batch) co_return fail(fmt::format("broker {}: {}", replica.broker, batch.error().what));
+    if (!batch) co_return fail(fmt::format("broker {}: {}", replica.broker, batch.error().message));
     if (!*batch) break;
     replica.batches[protocol::read_batch_header((*batch)->bytes).last_offset().value()] = to_bytes((*batch)->bytes);
   }
-  const auto read = client::read_fetched(answer, asked.partition, asked.offset, isolation);
+  const auto read = client::read_fetched(data, target.partition, target.offset, isolation);
   if (read.error) co_return fail(read.error->message);
-  for (const client::FetchedRecord& record : read.records) replica.newest[record.key.value_or(Bytes{})] = record.value;
+  for (const client::FetchedRecord& record : read.records)
+    replica.latest_values[record.key.value_or(Bytes{})] = record.value;
   co_return read.next_offset;
 }
 
 // Reads the replica from the target offset to `end`, or only its watermarks if that range is empty. Returns an error
 // message, or an empty string on success.
-task<std::string> read_replica(Cluster& cluster, Replica& replica, Asked asked, int64_t end) {
+task<std::string> read_replica(Cluster& cluster, Replica& replica, FetchTarget target, int64_t end) {
   do {
-    const auto next = co_await fetch_from(cluster, replica, asked);
+    const auto next = co_await fetch_from(cluster, replica, target);
     if (!next) co_return next.error();
     if (replica.high_watermark != end)
       co_return fmt::format("broker {} has high watermark {} instead of {}", replica.broker, replica.high_watermark,
                             end);
-    if (*next == asked.offset && *next < end)
+    if (*next == target.offset && *next < end)
       co_return fmt::format("broker {} returned no records at offset {}", replica.broker, *next);
-    asked.offset = *next;
-  } while (asked.offset < end);
+    target.offset = *next;
+  } while (target.offset < end);
   co_return "";
 }
 
 // Replicas compact their logs independently, so only the final value of each live key is comparable.
-void forget_deleted_keys(Replica& replica) {
-  std::erase_if(replica.newest, [](const auto& entry) { return !entry.second; });
+void drop_deleted_keys(Replica& replica) {
+  std::erase_if(replica.latest_values, [](const auto& entry) { return !entry.second; });
 }
 
-std::string describe_difference(const Replica& one, const Replica& other) {
-  const auto [a, b] = std::ranges::mismatch(one.batches, other.batches);
-  const auto shown = [](auto it, auto end) {
+std::string describe_difference(const Replica& lhs, const Replica& rhs) {
+  const auto [a, b] = std::ranges::mismatch(lhs.batches, rhs.batches);
+  const auto describe = [](auto it, auto end) {
     return it == end ? std::string("nothing") : fmt::format("{} bytes up to offset {}", it->second.size(), it->first);
   };
-  return fmt::format("brokers {} and {} differ: {} vs. {}", one.broker, other.broker, shown(a, one.batches.end()),
-                     shown(b, other.batches.end()));
+  return fmt::format("brokers {} and {} differ: {} vs. {}", lhs.broker, rhs.broker, describe(a, lhs.batches.end()),
+                     describe(b, rhs.batches.end()));
 }
 
 task<std::string> compare(Cluster& cluster, TopicPartition partition, Uuid topic_id, std::vector<int32_t> brokers) {
@@ -126,9 +127,9 @@ task<std::string> compare(Cluster& cluster, TopicPartition partition, Uuid topic
       if (std::string problem = co_await read_replica(cluster, replica, {partition, topic_id, start}, end);
           !problem.empty())
         co_return problem;
-    if (is_compacted) forget_deleted_keys(replica);
+    if (is_compacted) drop_deleted_keys(replica);
     const Replica& first = replicas.front();
-    const bool is_same = is_compacted ? replica.newest == first.newest : replica.batches == first.batches;
+    const bool is_same = is_compacted ? replica.latest_values == first.latest_values : replica.batches == first.batches;
     if (!is_same) co_return describe_difference(first, replica);
   }
   co_return "";
@@ -155,10 +156,10 @@ task<std::string> compare_all(Cluster& cluster, const Workload& workload) {
 task<void> compare_replicas(runtime::Environment& environment, const Workload& workload, std::string& problem) {
   while (!problem.empty()) {
     Cluster cluster(environment, cluster_options(workload));
-    std::string now = co_await compare_all(cluster, workload);
+    std::string current_problem = co_await compare_all(cluster, workload);
     co_await cluster.close();
-    if (!now.empty()) co_await runtime::sleep_ms(300);
-    problem = std::move(now);  // the waiting scenario resumes immediately if this is empty
+    if (!current_problem.empty()) co_await runtime::sleep_ms(300);
+    problem = std::move(current_problem);  // the waiting scenario resumes immediately if this is empty
   }
 }
 

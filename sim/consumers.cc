@@ -14,16 +14,17 @@ task<void> consume(runtime::Environment& environment, Workload& workload, std::s
   while (!workload.stopping) {
     Cluster cluster(environment, cluster_options(workload));
     if (reader.next.empty())  // start at the committed offsets
-      for (const auto committed_offsets = co_await ask_committed(cluster, workload, group);
+      for (const auto committed_offsets = co_await fetch_committed(cluster, workload, group);
            const auto& [partition, offset] : committed_offsets)
         reader.next[partition] = std::max<int64_t>(offset, 0);
     client::Fetcher fetcher = make_fetcher(cluster, workload, reader);
     while (!workload.stopping && !reader.next.empty()) {
       if (!co_await poll(fetcher, workload, reader)) break;
       if (random.chance(workload.draining ? 0.5 : 0.1) && !co_await commit(cluster, workload, reader)) break;
-      if (random.chance(0.05) && (co_await ask_committed(cluster, workload, group)).empty()) break;
+      if (random.chance(0.05) && (co_await fetch_committed(cluster, workload, group)).empty()) break;
       // With transactions, a timestamp lookup may return an aborted record, which the checker cannot see.
-      if (!workload.history.has_transactions && random.chance(0.1)) co_await look_up_time(cluster, workload, random);
+      if (!workload.history.has_transactions && random.chance(0.1))
+        co_await look_up_timestamp(cluster, workload, random);
     }
     co_await cluster.close();
     co_await runtime::sleep_ms(100);

@@ -14,20 +14,20 @@ using runtime::simulated::Random;
 
 namespace {
 
-constexpr int64_t longest_delay_ms = 3'000;
+constexpr int64_t max_delay_ms = 3'000;
 
-client::TopicPartition the_partition() { return {target_topic_name, 0}; }
+client::TopicPartition target_partition() { return {target_topic_name, 0}; }
 
 // Produces until the workload stops or the outcome of a record is unknown.
 task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
   client::Producer producer(
       cluster, {.linger_ms = random.between(0, 20), .delivery_timeout_ms = 20'000, .allow_auto_create = false});
   bool is_broken = false;
-  while (!workload.producers_stop && !is_broken) {
+  while (!workload.producers_stopping && !is_broken) {
     const Value value = workload.next_value++;
     const int64_t now_ms = cluster.environment().wall_clock_ms();
     DelayedRecord& record = workload.delayed[value];
-    record.due_ms = now_ms + (random.chance(0.2) ? 0 : random.between(0, longest_delay_ms));
+    record.due_ms = now_ms + (random.chance(0.2) ? 0 : random.between(0, max_delay_ms));
     const auto on_delivery = [&cluster, &record, &is_broken](const client::client_result<client::Delivery>& delivery) {
       if (delivery) record.acknowledged_ms = cluster.environment().wall_clock_ms();
       is_broken = is_broken || !delivery;
@@ -52,27 +52,27 @@ int64_t source_offset(const client::FetchedRecord& fetched) {
   return -1;
 }
 
-void take(const client::FetchedRecord& fetched, int64_t now_ms, Workload& workload) {
+void check_delivery(const client::FetchedRecord& fetched, int64_t now_ms, Workload& workload) {
   const Value value = value_of(fetched.value);
   const auto found = workload.delayed.find(value);
   if (found == workload.delayed.end()) {
-    workload.surprises.push_back(fmt::format("delayed record {} was never produced", value));
+    workload.violations.push_back(fmt::format("delayed record {} was never produced", value));
     return;
   }
   DelayedRecord& record = found->second;
   now_ms = std::min(now_ms, fetched.timestamp_ms);
   if (now_ms < record.due_ms)
-    workload.surprises.push_back(
+    workload.violations.push_back(
         fmt::format("delayed record {} was delivered {} ms early", value, record.due_ms - now_ms));
-  if (std::exchange(record.has_come, true))
-    workload.surprises.push_back(
+  if (std::exchange(record.is_delivered, true))
+    workload.violations.push_back(
         fmt::format("delayed record {} was delivered again, at offset {}", value, fetched.offset));
   // A later record may be delivered first only if it was due before this one was committed.
   const int64_t offset = source_offset(fetched);
-  const auto own = workload.delivered.emplace(record.due_ms, offset).first;
-  for (const auto& [due_ms, other] : std::ranges::subrange(std::next(own), workload.delivered.end()))
+  const auto entry = workload.delivered.emplace(record.due_ms, offset).first;
+  for (const auto& [due_ms, other] : std::ranges::subrange(std::next(entry), workload.delivered.end()))
     if (other > offset || due_ms > record.acknowledged_ms.value_or(INT64_MAX))
-      return workload.surprises.push_back(fmt::format(
+      return workload.violations.push_back(fmt::format(
           "the delayed record at offset {} was delivered after the one at offset {}, which was due {} ms later", offset,
           other, due_ms - record.due_ms));
 }
@@ -82,7 +82,7 @@ void take(const client::FetchedRecord& fetched, int64_t now_ms, Workload& worklo
 task<void> write_delayed(Environment& environment, Workload& workload, uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
-  while (!workload.producers_stop) {
+  while (!workload.producers_stopping) {
     Cluster cluster(environment, cluster_options(workload));
     co_await write_session(cluster, workload, random);
     co_await cluster.close();
@@ -95,15 +95,15 @@ task<void> read_delayed(Environment& environment, Workload& workload) {
   while (!workload.stopping) {
     Cluster cluster(environment, cluster_options(workload));
     client::Fetcher fetcher(cluster, {.isolation = workload.isolation});
-    fetcher.assign(the_partition(), workload.next_delayed_offset);
+    fetcher.assign(target_partition(), workload.next_delayed_offset);
     while (!workload.stopping) {
       const auto fetched = co_await fetcher.poll(500);
       if (!fetched) break;
       for (const client::FetchedPartition& partition : *fetched) {
         for (const client::FetchedRecord& record : partition.records)
-          take(record, environment.wall_clock_ms(), workload);
+          check_delivery(record, environment.wall_clock_ms(), workload);
         workload.next_delayed_offset = std::max(workload.next_delayed_offset, partition.next_offset);
-        if (partition.error) judge(workload, "the delayed-record consumer", *partition.error);
+        if (partition.error) check_client_error(workload, "the delayed-record consumer", *partition.error);
       }
     }
     co_await cluster.close();
@@ -111,9 +111,10 @@ task<void> read_delayed(Environment& environment, Workload& workload) {
   }
 }
 
-std::string find_late(const Workload& workload) {
+std::string find_undelivered(const Workload& workload) {
   for (const auto& [value, record] : workload.delayed)
-    if (record.acknowledged_ms && !record.has_come) return fmt::format("delayed record {} was not delivered", value);
+    if (record.acknowledged_ms && !record.is_delivered)
+      return fmt::format("delayed record {} was not delivered", value);
   return "";
 }
 

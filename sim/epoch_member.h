@@ -29,22 +29,23 @@ class EpochMember {
   // Returns when the member has left, or after an error that rejoining as a new member may resolve.
   runtime::task<void> run() {
     while (!workload_.stopping) {
-      const int64_t asked_us = runtime::Shard::current().now_us();
+      const int64_t requested_us = runtime::Shard::current().now_us();
       const auto change = co_await membership_.keep_alive();
-      if (!change) judge(workload_, "a group member", change.error());
+      if (!change) check_client_error(workload_, "a group member", change.error());
       if (!change) break;
       if (*change == Change::lost) {
         // The coordinator must reject this commit if another member now owns the partitions.
-        if (random_.chance(0.5)) (void)co_await commit(cluster_, workload_, reader_, was_);
+        if (random_.chance(0.5)) (void)co_await commit(cluster_, workload_, reader_, previous_self_);
         reader_.next.clear();
         fetcher_.reset();
-        is_noted_ = false;
+        has_membership_ = false;
         continue;
       }
-      if (is_noted_) workload_.history.memberships[noted_].held_until_us = membership_.last_heartbeat_us();
-      if (*change == Change::assigned && !co_await take_assignment(asked_us)) break;
-      was_ = membership_.self();
-      if (!co_await read_on()) break;
+      if (has_membership_)
+        workload_.history.memberships[membership_index_].held_until_us = membership_.last_heartbeat_us();
+      if (*change == Change::assigned && !co_await apply_assignment(requested_us)) break;
+      previous_self_ = membership_.self();
+      if (!co_await consume_once()) break;
     }
     if (workload_.stopping) (void)co_await membership_.leave();
   }
@@ -59,20 +60,20 @@ class EpochMember {
     return options;
   }
 
-  runtime::task<bool> take_assignment(int64_t asked_us) {
+  runtime::task<bool> apply_assignment(int64_t requested_us) {
     if (random_.chance(0.8)) (void)co_await commit(cluster_, workload_, reader_, membership_.self());
     membership_.accept();
     std::set<int> partitions;
-    for (const client::TopicPartition& one : membership_.assignment()) partitions.insert(one.partition);
-    noted_ = workload_.history.memberships.size();
-    is_noted_ = true;
-    note_membership(workload_, reader_, identity_, membership_.epoch(), asked_us, membership_.assignment());
+    for (const client::TopicPartition& assigned : membership_.assignment()) partitions.insert(assigned.partition);
+    membership_index_ = workload_.history.memberships.size();
+    has_membership_ = true;
+    record_membership(workload_, reader_, identity_, membership_.epoch(), requested_us, membership_.assignment());
     fetcher_.reset();
-    co_return co_await take_positions(cluster_, workload_, reader_, partitions);
+    co_return co_await seek_to_committed(cluster_, workload_, reader_, partitions);
   }
 
   // Returns false if the member has left.
-  runtime::task<bool> read_on() {
+  runtime::task<bool> consume_once() {
     if (!fetcher_) fetcher_.emplace(make_fetcher(cluster_, workload_, reader_));
     if (reader_.next.empty() || !co_await poll(*fetcher_, workload_, reader_)) {
       co_await runtime::sleep_ms(100);
@@ -80,7 +81,7 @@ class EpochMember {
     }
     if (random_.chance(workload_.draining ? 0.7 : 0.3))
       (void)co_await commit(cluster_, workload_, reader_, membership_.self());
-    if (random_.chance(0.05)) (void)co_await ask_committed(cluster_, workload_, reader_.group);
+    if (random_.chance(0.05)) (void)co_await fetch_committed(cluster_, workload_, reader_.group);
     if (!random_.chance(0.01)) co_return true;
     (void)co_await membership_.leave();
     co_await runtime::sleep_ms(random_.between(0, 500));
@@ -93,10 +94,10 @@ class EpochMember {
   runtime::simulated::Random& random_;
   GroupMembership membership_;
   const std::string identity_;
-  client::CommittingMember was_;  // identity before the last heartbeat
+  client::CommittingMember previous_self_;  // identity before the last heartbeat
   std::optional<client::Fetcher> fetcher_;
-  size_t noted_ = 0;  // index into History::memberships
-  bool is_noted_ = false;
+  size_t membership_index_ = 0;  // index into History::memberships
+  bool has_membership_ = false;
 };
 
 // The main function of a process that repeatedly joins the group.

@@ -42,15 +42,15 @@ class Faults {
   [[nodiscard]] std::vector<Server*> servers() const;
   [[nodiscard]] Server& pick_broker();
   [[nodiscard]] const std::string& pick_client();
-  [[nodiscard]] std::pair<std::string, std::string> pick_direction();
+  [[nodiscard]] std::pair<std::string, std::string> pick_link();
 
-  void end_broker();
-  void end_controller();
-  void send_away();
+  void crash_broker();
+  void restart_controller();
+  void start_long_outage();
   void stop_all();
-  void cut_off_client();
-  void cut_direction();
-  void slow_direction();
+  void isolate_client();
+  void block_link();
+  void slow_link();
   void swap_addresses();
   void slow_disk();
   void fill_disk();
@@ -62,7 +62,7 @@ class Faults {
   const Plan& plan_;
   runtime::simulated::World& world_;
   Targets targets_;
-  UncleanEnds unclean_ends_;
+  CrashPolicy crash_policy_;
   std::optional<BadNode> bad_node_;
   int64_t begin_us_ = 0;
   int64_t end_us_ = 0;

@@ -18,26 +18,26 @@ using runtime::task;
 namespace {
 
 using State = Workload::State;
-using Ends = std::map<client::TopicPartition, int64_t>;
+using OffsetsByPartition = std::map<client::TopicPartition, int64_t>;
 constexpr int64_t producer_id_expiration_ms = 86'400'000;          // the default of producer.id.expiration.ms
 using Producers = std::map<int64_t, std::pair<int32_t, int32_t>>;  // as in State
 
-task<bool> find(Cluster& cluster, const Workload& workload, int64_t which, Ends& into) {
+task<bool> find(Cluster& cluster, const Workload& workload, int64_t timestamp, OffsetsByPartition& into) {
   std::vector<client::OffsetQuery> queries;
   for (const client::TopicPartition& partition : all_partitions(workload))
-    queries.push_back({.partition = partition, .timestamp = which});
+    queries.push_back({.partition = partition, .timestamp = timestamp});
   const auto found = co_await client::find_offsets(cluster, std::move(queries), workload.isolation);
   if (!found) co_return false;
-  for (const client::FoundOffset& one : *found) {
-    if (one.error) co_return false;
-    into[one.partition] = one.offset;
+  for (const client::FoundOffset& entry : *found) {
+    if (entry.error) co_return false;
+    into[entry.partition] = entry.offset;
   }
   co_return true;
 }
 
 task<bool> read_records(Cluster& cluster, Workload& workload, State& state) {
-  Ends starts;
-  Ends ends;
+  OffsetsByPartition starts;
+  OffsetsByPartition ends;
   if (!co_await find(cluster, workload, client::earliest_offset, starts)) co_return false;
   if (!co_await find(cluster, workload, client::latest_offset, ends)) co_return false;
   client::Fetcher fetcher(cluster, {.isolation = workload.isolation});
@@ -51,17 +51,17 @@ task<bool> read_records(Cluster& cluster, Workload& workload, State& state) {
   while (!ends.empty()) {
     const auto fetched = co_await fetcher.poll(500);
     if (!fetched) co_return false;
-    for (const client::FetchedPartition& one : *fetched) {
-      if (one.error) judge(workload, "the final reader", *one.error);
-      if (one.error) co_return false;
-      const Partition partition = partition_name(one.partition);
-      for (const client::FetchedRecord& record : one.records)
+    for (const client::FetchedPartition& entry : *fetched) {
+      if (entry.error) check_client_error(workload, "the final reader", *entry.error);
+      if (entry.error) co_return false;
+      const Partition partition = partition_name(entry.partition);
+      for (const client::FetchedRecord& record : entry.records)
         state.logs[partition].records.push_back(
             {partition, record.offset, value_of(record.value), record.timestamp_ms});
-      const auto end = ends.find(one.partition);
-      if (end == ends.end() || one.next_offset < end->second) continue;
+      const auto end = ends.find(entry.partition);
+      if (end == ends.end() || entry.next_offset < end->second) continue;
       ends.erase(end);
-      fetcher.unassign(one.partition);
+      fetcher.unassign(entry.partition);
     }
   }
   co_return true;
@@ -69,12 +69,12 @@ task<bool> read_records(Cluster& cluster, Workload& workload, State& state) {
 
 // Returns the partitions of each leader, or an empty map on error.
 task<std::map<int32_t, std::vector<int32_t>>> find_leaders(Cluster& cluster) {
-  std::map<int32_t, std::vector<int32_t>> led;
+  std::map<int32_t, std::vector<int32_t>> by_leader;
   const auto topic = co_await cluster.topic(topic_name);
-  if (!topic) co_return led;
+  if (!topic) co_return by_leader;
   for (size_t i = 0; i < (*topic)->partitions.size(); ++i)
-    led[(*topic)->partitions[i].leader_id].push_back(static_cast<int32_t>(i));
-  co_return led;
+    by_leader[(*topic)->partitions[i].leader_id].push_back(static_cast<int32_t>(i));
+  co_return by_leader;
 }
 
 // Followers may still be catching up, so use the leaders' log sizes.
@@ -84,20 +84,20 @@ task<bool> read_sizes(Cluster& cluster, Workload& workload, State& state) {
     const auto broker = co_await cluster.broker(leader);
     if (!broker) co_return false;
     protocol::DescribeLogDirsRequest request;
-    auto& asked = request.topics.emplace().emplace_back();
-    asked.topic = topic_name;
-    asked.partitions = partitions;
-    const auto reply = co_await (*broker)->call<protocol::DescribeLogDirsResponse>(std::move(request));
-    if (!reply || reply->message.results.empty()) co_return false;
-    for (const auto& directory : reply->message.results) {
+    auto& topic_request = request.topics.emplace().emplace_back();
+    topic_request.topic = topic_name;
+    topic_request.partitions = partitions;
+    const auto response = co_await (*broker)->call<protocol::DescribeLogDirsResponse>(std::move(request));
+    if (!response || response->message.results.empty()) co_return false;
+    for (const auto& directory : response->message.results) {
       if (directory.error_code != protocol::ErrorCode::none) co_return false;
       for (const auto& topic : directory.topics)
         for (const auto& partition : topic.partitions) {
           if (partition.is_future_key) continue;
           int64_t& size_bytes = state.logs[partition_name(partition.partition_index)].size_bytes;
           if (size_bytes >= 0)
-            workload.surprises.push_back(fmt::format("in the final state, {} is in two log directories",
-                                                     partition_name(partition.partition_index)));
+            workload.violations.push_back(fmt::format("in the final state, {} is in two log directories",
+                                                      partition_name(partition.partition_index)));
           size_bytes = partition.partition_size;
         }
     }
@@ -112,12 +112,12 @@ task<bool> read_producers(Cluster& cluster, State& state) {
     const auto broker = co_await cluster.broker(leader);
     if (!broker) co_return false;
     protocol::DescribeProducersRequest request;
-    auto& asked = request.topics.emplace_back();
-    asked.name = topic_name;
-    asked.partition_indexes = partitions;
-    const auto reply = co_await (*broker)->call<protocol::DescribeProducersResponse>(std::move(request));
-    if (!reply || reply->message.topics.empty()) co_return false;
-    for (const auto& partition : reply->message.topics.front().partitions) {
+    auto& topic_request = request.topics.emplace_back();
+    topic_request.name = topic_name;
+    topic_request.partition_indexes = partitions;
+    const auto response = co_await (*broker)->call<protocol::DescribeProducersResponse>(std::move(request));
+    if (!response || response->message.topics.empty()) co_return false;
+    for (const auto& partition : response->message.topics.front().partitions) {
       if (partition.error_code != protocol::ErrorCode::none) co_return false;
       for (const auto& producer : partition.active_producers) {
         // Skip producers that a restart may expire because a lagging clock gave them old timestamps.
@@ -140,7 +140,7 @@ task<bool> read_topics(Cluster& cluster, State& state) {
 
 task<bool> read_groups(Cluster& cluster, Workload& workload, const std::vector<std::string>& groups, State& state) {
   for (const std::string& group : groups) {
-    const std::map<int, int64_t> committed = co_await ask_committed(cluster, workload, group);
+    const std::map<int, int64_t> committed = co_await fetch_committed(cluster, workload, group);
     if (committed.empty()) co_return false;
     for (const auto& [partition, offset] : committed) state.committed[{group, partition_name(partition)}] = offset;
   }
@@ -155,15 +155,16 @@ std::optional<std::string> difference_of(const Partition& partition, const State
     return std::ranges::subrange(std::ranges::lower_bound(records, start, {}, &Read::offset), records.end());
   };
   const auto same = [](const Read& a, const Read& b) { return a.offset == b.offset && a.value == b.value; };
-  const auto was = from_start(before.records);
-  const auto is = from_start(after.records);
-  const auto [a, b] = std::ranges::mismatch(was, is, same);
-  if (a == was.end() && b == is.end()) return std::nullopt;
-  const auto shown = [](auto it, auto end) {
+  const auto old_records = from_start(before.records);
+  const auto new_records = from_start(after.records);
+  const auto [a, b] = std::ranges::mismatch(old_records, new_records, same);
+  if (a == old_records.end() && b == new_records.end()) return std::nullopt;
+  const auto describe = [](auto it, auto end) {
     return it == end ? std::string("the end") : fmt::format("value {} at offset {}", it->value, it->offset);
   };
   return fmt::format("{} had {} records from offset {} and now has {}; first difference: {} became {}", partition,
-                     was.size(), start, is.size(), shown(a, was.end()), shown(b, is.end()));
+                     old_records.size(), start, new_records.size(), describe(a, old_records.end()),
+                     describe(b, new_records.end()));
 }
 
 }  // namespace
@@ -176,9 +177,10 @@ std::optional<std::string> difference(const State& before, const State& after, b
   // The node may drop the state of a producer whose records have all been deleted.
   if (removes_records || before.producers == after.producers) return std::nullopt;
   for (const auto& [partition, producers] : before.producers)
-    if (const auto now = after.producers.find(partition); now == after.producers.end() || now->second != producers)
+    if (const auto current = after.producers.find(partition);
+        current == after.producers.end() || current->second != producers)
       return fmt::format("the producers of {} were {} and are now {}", partition, producers,
-                         now == after.producers.end() ? Producers{} : now->second);
+                         current == after.producers.end() ? Producers{} : current->second);
   return std::nullopt;
 }
 
@@ -187,12 +189,12 @@ task<void> read_state(runtime::Environment& environment, Workload& workload, std
   while (true) {
     Cluster cluster(environment, cluster_options(workload));
     State found;
-    const bool fine = co_await read_groups(cluster, workload, groups, found) &&
-                      co_await read_sizes(cluster, workload, found) &&
-                      co_await read_records(cluster, workload, found) && co_await read_producers(cluster, found) &&
-                      co_await read_topics(cluster, found);
+    const bool is_ok = co_await read_groups(cluster, workload, groups, found) &&
+                       co_await read_sizes(cluster, workload, found) &&
+                       co_await read_records(cluster, workload, found) && co_await read_producers(cluster, found) &&
+                       co_await read_topics(cluster, found);
     co_await cluster.close();
-    if (fine) {
+    if (is_ok) {
       state = std::move(found);
       done = true;
       co_return;  // the waiting scenario resumes immediately and may destroy the referenced objects

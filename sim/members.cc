@@ -27,12 +27,13 @@ client::GroupMembershipOptions membership_options(const Reader& reader, const st
 
 std::set<int> partitions_of(const GroupMembership& member) {
   std::set<int> partitions;
-  for (const client::TopicPartition& one : member.assignment()) partitions.insert(one.partition);
+  for (const client::TopicPartition& assigned : member.assignment()) partitions.insert(assigned.partition);
   return partitions;
 }
 
 // Reads and commits until the generation ends, the connection fails, or the member leaves.
-task<void> be_member(Cluster& cluster, Workload& workload, Reader& reader, GroupMembership& member, Random& random) {
+task<void> consume_generation(Cluster& cluster, Workload& workload, Reader& reader, GroupMembership& member,
+                              Random& random) {
   std::optional<client::Fetcher> fetcher;
   while (!workload.stopping) {
     if (!fetcher) fetcher.emplace(make_fetcher(cluster, workload, reader));
@@ -42,9 +43,9 @@ task<void> be_member(Cluster& cluster, Workload& workload, Reader& reader, Group
     }
     if (random.chance(workload.draining ? 0.7 : 0.3) && !co_await commit(cluster, workload, reader, member.self()))
       co_return;
-    if (random.chance(0.05)) (void)co_await ask_committed(cluster, workload, reader.group);
-    const auto goes_on = co_await member.keep_alive();
-    if (!goes_on || !*goes_on) {
+    if (random.chance(0.05)) (void)co_await fetch_committed(cluster, workload, reader.group);
+    const auto is_active = co_await member.keep_alive();
+    if (!is_active || !*is_active) {
       // Commit the remaining progress. The coordinator must reject it if a newer generation has started.
       if (random.chance(0.5)) (void)co_await commit(cluster, workload, reader, member.self());
       co_return;
@@ -59,10 +60,10 @@ task<void> be_member(Cluster& cluster, Workload& workload, Reader& reader, Group
 
 // Simulates a commit that was sent before the member rejoined, but arrives later, over another connection.
 task<void> commit_late(runtime::Environment& environment, Workload& workload, Reader reader,
-                       client::CommittingMember as, int64_t delay_ms) {
+                       client::CommittingMember member, int64_t delay_ms) {
   co_await runtime::sleep_ms(delay_ms);
   Cluster cluster(environment, cluster_options(workload));
-  (void)co_await commit(cluster, workload, std::move(reader), std::move(as));
+  (void)co_await commit(cluster, workload, std::move(reader), std::move(member));
   co_await cluster.close();
 }
 
@@ -80,21 +81,21 @@ task<void> join_and_consume(runtime::Environment& environment, Workload& workloa
     while (!workload.stopping) {
       if (member.generation() >= 0 && random.chance(0.3))
         late_commits.spawn(commit_late(environment, workload, reader, member.self(), random.between(0, 1000)));
-      const int64_t asked_us = Shard::current().now_us();
+      const int64_t requested_us = Shard::current().now_us();
       const client::CommittingMember before = member.self();
       const auto joined = co_await member.join();
       if (!joined) {
-        judge(workload, "a joining member", joined.error());
+        check_client_error(workload, "a joining member", joined.error());
         // The next generation may have started even though the response was lost, and this commit must then be
         // rejected. It uses the old generation, because with the new one the member would commit partitions that it
         // does not own.
         if (before.generation >= 0 && random.chance(0.5)) (void)co_await commit(cluster, workload, reader, before);
         break;
       }
-      note_membership(workload, reader, instance_id.empty() ? member.member_id() : instance_id, member.generation(),
-                      asked_us, member.assignment());
-      if (!co_await take_positions(cluster, workload, reader, partitions_of(member))) break;
-      co_await be_member(cluster, workload, reader, member, random);
+      record_membership(workload, reader, instance_id.empty() ? member.member_id() : instance_id, member.generation(),
+                        requested_us, member.assignment());
+      if (!co_await seek_to_committed(cluster, workload, reader, partitions_of(member))) break;
+      co_await consume_generation(cluster, workload, reader, member, random);
     }
     // After a connection failure, the client rejoins as a new member without leaving, and its old session must time
     // out.

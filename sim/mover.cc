@@ -16,16 +16,16 @@ task<void> move_partitions(runtime::Environment& environment, Workload& workload
     bool is_connected = true;
     while (!workload.stopping && is_connected) {
       co_await runtime::sleep_ms(random.between(every_ms / 4, every_ms * 7 / 4));
-      const bool is_of_groups = random.chance(0.2);
+      const bool is_offsets_topic = random.chance(0.2);
       const auto partition = static_cast<int>(
-          random.below(static_cast<uint64_t>(is_of_groups ? offsets_partitions : workload.partitions)));
+          random.below(static_cast<uint64_t>(is_offsets_topic ? offsets_partitions : workload.partitions)));
       const auto moved =
-          co_await client::move_replica(cluster, is_of_groups ? "__consumer_offsets" : topic_name, partition,
+          co_await client::move_replica(cluster, is_offsets_topic ? "__consumer_offsets" : topic_name, partition,
                                         log_directories[random.below(std::size(log_directories))]);
       if (moved)
         ++workload.moves;
       else
-        judge(workload, "the mover", moved.error());
+        check_client_error(workload, "the mover", moved.error());
       is_connected = moved || moved.error().code != protocol::ErrorCode::none;
     }
     co_await cluster.close();

@@ -19,12 +19,12 @@ namespace {
 constexpr int32_t timeout_ms = 5000;
 constexpr int8_t preferred_election = 0;
 // How long a broker retries a request forwarded to the controller, even after its client has given up.
-constexpr int64_t broker_patience_ms = 31'000;
+constexpr int64_t forwarding_timeout_ms = 31'000;
 
 client::TopicPartition pick_partition(const Workload& workload, Random& random) {
-  const bool is_of_groups = random.chance(0.3);
-  const int count = is_of_groups ? offsets_partitions : workload.partitions;
-  return {.topic = is_of_groups ? std::string(protocol::offsets_topic) : topic_name,
+  const bool is_offsets_topic = random.chance(0.3);
+  const int count = is_offsets_topic ? offsets_partitions : workload.partitions;
+  return {.topic = is_offsets_topic ? std::string(protocol::offsets_topic) : topic_name,
           .partition = static_cast<int32_t>(random.below(static_cast<uint64_t>(count)))};
 }
 
@@ -45,12 +45,13 @@ task<bool> elect_leader(Cluster& cluster, Workload& workload, client::TopicParti
   auto& topic = request.topic_partitions.emplace().emplace_back();
   topic.topic = partition.topic;
   topic.partitions = {partition.partition};
-  const auto reply = co_await cluster.call_any<protocol::ElectLeadersResponse>(std::move(request));
-  if (!reply) co_return false;
-  judge(workload, "the operator", client::server_error(reply->message.error_code, "electing a leader"));
-  for (const auto& result : reply->message.replica_election_results)
-    for (const auto& one : result.partition_result)
-      judge(workload, "the operator", client::server_error(one.error_code, "electing a leader"));
+  const auto response = co_await cluster.call_any<protocol::ElectLeadersResponse>(std::move(request));
+  if (!response) co_return false;
+  check_client_error(workload, "the operator", client::server_error(response->message.error_code, "electing a leader"));
+  for (const auto& result : response->message.replica_election_results)
+    for (const auto& partition_result : result.partition_result)
+      check_client_error(workload, "the operator",
+                         client::server_error(partition_result.error_code, "electing a leader"));
   co_return true;
 }
 
@@ -64,25 +65,25 @@ task<std::optional<ErrorCode>> reassign(Cluster& cluster, Workload& workload, cl
   auto& move = topic.partitions.emplace_back();
   move.partition_index = partition.partition;
   move.replicas = std::move(replicas);
-  const auto reply = co_await cluster.call_any<protocol::AlterPartitionReassignmentsResponse>(std::move(request));
-  if (!reply) co_return std::nullopt;
-  ErrorCode error = reply->message.error_code;
-  for (const auto& result : reply->message.responses)
-    for (const auto& one : result.partitions)
-      if (error == ErrorCode::none) error = one.error_code;
-  judge(workload, "the operator", client::server_error(error, "reassigning a partition"));
+  const auto response = co_await cluster.call_any<protocol::AlterPartitionReassignmentsResponse>(std::move(request));
+  if (!response) co_return std::nullopt;
+  ErrorCode error = response->message.error_code;
+  for (const auto& result : response->message.responses)
+    for (const auto& partition_result : result.partitions)
+      if (error == ErrorCode::none) error = partition_result.error_code;
+  check_client_error(workload, "the operator", client::server_error(error, "reassigning a partition"));
   co_return error;
 }
 
 // Assigns every partition to all brokers, overriding any reassignment in progress. Returns false if it must be retried.
-task<bool> spread_all(Cluster& cluster, Workload& workload) {
-  std::vector<int32_t> everyone;
-  for (const Server* broker : workload.brokers) everyone.push_back(broker->id);
+task<bool> assign_to_all_brokers(Cluster& cluster, Workload& workload) {
+  std::vector<int32_t> all_brokers;
+  for (const Server* broker : workload.brokers) all_brokers.push_back(broker->id);
   const auto metadata = co_await cluster.metadata(std::nullopt);
   if (!metadata) co_return false;
   for (const auto& topic : metadata->topics)
     for (const auto& partition : topic.partitions)
-      if (co_await reassign(cluster, workload, {topic.name.value_or(""), partition.partition_index}, everyone) !=
+      if (co_await reassign(cluster, workload, {topic.name.value_or(""), partition.partition_index}, all_brokers) !=
           ErrorCode::none)
         co_return false;
   co_return true;
@@ -108,14 +109,14 @@ task<void> operate(runtime::Environment& environment, Workload& workload, int64_
         if (random.chance(0.2)) replicas.reset();
         const auto error = co_await reassign(cluster, workload, partition, std::move(replicas));
         is_connected = error.has_value();
-        if (!is_connected) settled_ms = runtime::Shard::current().now_ms() + broker_patience_ms;
+        if (!is_connected) settled_ms = runtime::Shard::current().now_ms() + forwarding_timeout_ms;
         if (error == ErrorCode::none) ++workload.moves;
       }
     }
     if (workload.draining) {
       const int64_t wait_ms = settled_ms - runtime::Shard::current().now_ms();
       if (wait_ms > 0) co_await runtime::sleep_ms(wait_ms);
-      is_done = co_await spread_all(cluster, workload);
+      is_done = co_await assign_to_all_brokers(cluster, workload);
     }
     co_await cluster.close();
     co_await runtime::sleep_ms(100);

@@ -47,13 +47,13 @@ std::string Plan::to_string() const {
       "client crash {} move {}; segment reset {}",
       shards, partitions, producers, wraps_sequences ? " (sequence wraparound)" : "", consumers,
       reads_committed ? " (read_committed)" : "", members, static_members, duration_us / 1'000'000, roll_ms,
-      retention_ms, retention_bytes, index_interval_bytes, checkpoint_ms, disk_latency_us_max, written_back,
-      !power_cuts    ? "kills"
-      : durable_acks ? "power loss, durable acks"
-                     : "power loss",
-      end_every_us / 1000, restart_every_us / 1000, reset_every_us / 1000, block_every_us / 1000, pause_every_us / 1000,
-      clock_jump_every_us / 1000, clock_leap_every_us / 1000, full_disk_every_us / 1000, failed_sync_every_us / 1000,
-      client_end_every_us / 1000, move_every_us / 1000, segment_reset);
+      retention_ms, retention_bytes, index_interval_bytes, checkpoint_ms, disk_latency_us_max, writeback_fraction,
+      !has_power_loss ? "kills"
+      : durable_acks  ? "power loss, durable acks"
+                      : "power loss",
+      crash_every_us / 1000, restart_every_us / 1000, reset_every_us / 1000, block_every_us / 1000,
+      pause_every_us / 1000, clock_jump_every_us / 1000, clock_leap_every_us / 1000, full_disk_every_us / 1000,
+      failed_sync_every_us / 1000, client_crash_every_us / 1000, move_every_us / 1000, segment_reset);
   if (group_protocol == GroupProtocol::streams)
     text += "; streams group";
   else if (group_protocol != GroupProtocol::classic)
@@ -67,15 +67,15 @@ std::string Plan::to_string() const {
     text += fmt::format(
         "; cluster{}{} with session timeout {} ms, max lag {} ms, leaders balanced every {} s; every (ms) blocked link "
         "{} slow link {} wipe {} controller restart {} operation {} blackout {}",
-        cluster->has_equal_nodes ? " in combined mode" : "",
+        cluster->is_combined_mode ? " in combined mode" : "",
         cluster->relies_on_replicas ? " that relies on replicas" : "", cluster->session_timeout_ms, cluster->max_lag_ms,
-        cluster->balance_every_s, cluster->cut_every_us / 1000, cluster->slow_link_every_us / 1000,
-        cluster->wipe_every_us / 1000, cluster->controller_end_every_us / 1000, cluster->operate_every_us / 1000,
+        cluster->balance_every_s, cluster->block_link_every_us / 1000, cluster->slow_link_every_us / 1000,
+        cluster->wipe_every_us / 1000, cluster->controller_restart_every_us / 1000, cluster->operate_every_us / 1000,
         cluster->blackout_every_us / 1000);
   if (cluster)
     text +=
-        fmt::format(" corruption {} slow disk {} outage {} full shutdown {} swap {}", cluster->damage_every_us / 1000,
-                    cluster->slow_disk_every_us / 1000, cluster->absence_every_us / 1000,
+        fmt::format(" corruption {} slow disk {} outage {} full shutdown {} swap {}", cluster->corrupt_every_us / 1000,
+                    cluster->slow_disk_every_us / 1000, cluster->outage_every_us / 1000,
                     cluster->stop_all_every_us / 1000, cluster->swap_every_us / 1000);
   return text;
 }
@@ -89,21 +89,21 @@ Plan draw_plan(uint64_t seed) {
   plan.consumers = static_cast<int>(1 + random.below(2));
   plan.duration_us = random.between(5, 20) * 1'000'000;
   plan.roll_ms = random.chance(0.5) ? 0 : random.between(100, 5'000);
-  plan.power_cuts = random.chance(0.5);
+  plan.has_power_loss = random.chance(0.5);
   // Each world omits some kinds of faults, because a fault that always happens can hide other bugs.
   const auto every = [&](double likely, int64_t from_ms, int64_t to_ms) {
     return random.chance(likely) ? random.between(from_ms, to_ms) * 1000 : 0;
   };
-  plan.end_every_us = every(0.7, 1500, 10'000);
+  plan.crash_every_us = every(0.7, 1500, 10'000);
   plan.restart_every_us = every(0.3, 3000, 10'000);
   plan.reset_every_us = every(0.5, 300, 5000);
   plan.block_every_us = every(0.4, 1000, 8000);
   plan.pause_every_us = every(0.3, 1000, 8000);
   plan.clock_jump_every_us = every(0.2, 2000, 8000);
   plan.full_disk_every_us = every(0.2, 3000, 8000);
-  plan.failed_sync_every_us = plan.power_cuts ? every(0.2, 3000, 8000) : 0;
+  plan.failed_sync_every_us = plan.has_power_loss ? every(0.2, 3000, 8000) : 0;
   plan.segment_reset = random.chance(0.3) ? 0.002 : 0;
-  plan.client_end_every_us = every(0.4, 1000, 6000);
+  plan.client_crash_every_us = every(0.4, 1000, 6000);
 
   plan.members = random.chance(0.6) ? static_cast<int>(1 + random.below(3)) : 0;
   plan.static_members =
@@ -121,11 +121,11 @@ Plan draw_plan(uint64_t seed) {
         retention == 0 ? random.between(500, 5000) : random.between(1000, 30'000);
     if (retention == 0) plan.clock_jump_every_us = 0;  // otherwise the checker cannot tell what retention may remove
   }
-  plan.durable_acks = plan.power_cuts && random.chance(0.25);
+  plan.durable_acks = plan.has_power_loss && random.chance(0.25);
   plan.move_every_us = every(0.35, 200, 3000);
   plan.clock_leap_every_us = every(plan.retention_ms >= 0 ? 0.6 : 0.1, 500, 5000);
   if (plan.clock_leap_every_us > 0) plan.clock_jump_every_us = 0;
-  plan.written_back = random.chance(0.3) ? 0.2 : 0;
+  plan.writeback_fraction = random.chance(0.3) ? 0.2 : 0;
   add_transactions(plan, random);
   choose_group_protocol(plan, random);
   add_share_group(plan, random);
@@ -160,36 +160,36 @@ Plan draw_cluster_plan(uint64_t seed) {
   if (random.chance(0.5)) cluster.balance_every_s = random.between(1, 5);
 
   // Three modes: process kills, power loss with flushing, and power loss without flushing.
-  plan.power_cuts = random.chance(0.67);
-  cluster.relies_on_replicas = plan.power_cuts && random.chance(0.5);
-  plan.durable_acks = plan.power_cuts && !cluster.relies_on_replicas && random.chance(0.5);
-  plan.written_back = random.chance(0.3) ? 0.2 : 0;
+  plan.has_power_loss = random.chance(0.67);
+  cluster.relies_on_replicas = plan.has_power_loss && random.chance(0.5);
+  plan.durable_acks = plan.has_power_loss && !cluster.relies_on_replicas && random.chance(0.5);
+  plan.writeback_fraction = random.chance(0.3) ? 0.2 : 0;
 
-  plan.end_every_us = every(0.6, 1500, 8000);
+  plan.crash_every_us = every(0.6, 1500, 8000);
   plan.restart_every_us = every(0.4, 2000, 8000);
   plan.reset_every_us = every(0.3, 500, 5000);
   plan.pause_every_us = every(0.4, 1000, 6000);
-  plan.client_end_every_us = every(0.3, 1000, 6000);
+  plan.client_crash_every_us = every(0.3, 1000, 6000);
   plan.segment_reset = random.chance(0.2) ? 0.001 : 0;
-  cluster.cut_every_us = every(0.6, 500, 4000);
+  cluster.block_link_every_us = every(0.6, 500, 4000);
   cluster.slow_link_every_us = every(0.3, 500, 4000);
   cluster.wipe_every_us = every(0.3, 3000, 8000);
-  cluster.controller_end_every_us = every(0.3, 2000, 8000);
+  cluster.controller_restart_every_us = every(0.3, 2000, 8000);
   cluster.operate_every_us = every(0.5, 200, 3000);
   add_transactions(plan, random);
   choose_group_protocol(plan, random);
-  cluster.has_equal_nodes = random.chance(0.5);
+  cluster.is_combined_mode = random.chance(0.5);
   if (plan.durable_acks) cluster.blackout_every_us = every(0.7, 2000, 6000);
   add_share_group(plan, random);
   add_delayed_records(plan, random);
   cluster.slow_disk_every_us = every(0.2, 2000, 8000);
-  cluster.absence_every_us = every(0.2, 2000, 8000);
+  cluster.outage_every_us = every(0.2, 2000, 8000);
   cluster.stop_all_every_us = every(0.15, 3000, 10'000);
   cluster.swap_every_us = every(0.15, 3000, 8000);
-  cluster.damage_every_us = every(0.35, 1000, 5000);
+  cluster.corrupt_every_us = every(0.35, 1000, 5000);
   if (random.chance(0.3)) cluster.replica_fetchers = 2;
   // The durability guarantee covers corruption on only one node.
-  if (cluster.damage_every_us > 0) cluster.wipe_every_us = cluster.blackout_every_us = 0;
+  if (cluster.corrupt_every_us > 0) cluster.wipe_every_us = cluster.blackout_every_us = 0;
   return plan;
 }
 

@@ -10,7 +10,7 @@ namespace moldau::sim {
 
 // Cluster-only parameters. Each node runs on its own machine.
 struct ClusterPlan {
-  bool has_equal_nodes = false;       // each broker is also a controller; otherwise there is one dedicated controller
+  bool is_combined_mode = false;      // each broker is also a controller; otherwise there is one dedicated controller
   int64_t session_timeout_ms = 2000;  // broker.session.timeout.ms
   int64_t max_lag_ms = 2000;          // replica.lag.time.max.ms
   int replica_fetchers = 1;           // num.replica.fetchers
@@ -18,17 +18,17 @@ struct ClusterPlan {
   // Brokers acknowledge without flushing, so records that one of them drops in a power loss survive only on the others.
   bool relies_on_replicas = false;
   // Mean time between faults of each kind; 0 disables the fault.
-  int64_t cut_every_us = 0;             // one direction between two machines is blocked for a while
-  int64_t slow_link_every_us = 0;       // one direction between two machines is slow and loses connections
-  int64_t wipe_every_us = 0;            // a broker comes back with an empty disk
-  int64_t controller_end_every_us = 0;  // kill, power loss or clean shutdown
-  int64_t operate_every_us = 0;         // an operator elects leaders or reassigns partitions
-  int64_t blackout_every_us = 0;        // all nodes lose power, and one broker's disk is lost or corrupted
-  int64_t damage_every_us = 0;          // a file is corrupted, always on the same broker
-  int64_t slow_disk_every_us = 0;       // operations on one node's disk take up to seconds, for a while
-  int64_t absence_every_us = 0;         // a broker stays down for longer than its session timeout
-  int64_t stop_all_every_us = 0;        // all nodes shut down cleanly in quick succession
-  int64_t swap_every_us = 0;            // for a while, nodes that connect to one of two brokers reach the other
+  int64_t block_link_every_us = 0;          // one direction between two machines is blocked for a while
+  int64_t slow_link_every_us = 0;           // one direction between two machines is slow and loses connections
+  int64_t wipe_every_us = 0;                // a broker comes back with an empty disk
+  int64_t controller_restart_every_us = 0;  // kill, power loss or clean shutdown
+  int64_t operate_every_us = 0;             // an operator elects leaders or reassigns partitions
+  int64_t blackout_every_us = 0;            // all nodes lose power, and one broker's disk is lost or corrupted
+  int64_t corrupt_every_us = 0;             // a file is corrupted, always on the same broker
+  int64_t slow_disk_every_us = 0;           // operations on one node's disk take up to seconds, for a while
+  int64_t outage_every_us = 0;              // a broker stays down for longer than its session timeout
+  int64_t stop_all_every_us = 0;            // all nodes shut down cleanly in quick succession
+  int64_t swap_every_us = 0;                // for a while, nodes that connect to one of two brokers reach the other
 };
 
 struct Plan {
@@ -57,17 +57,17 @@ struct Plan {
   int64_t index_interval_bytes = 4096;
   int64_t checkpoint_ms = 60'000;  // recovery point checkpoint interval
   int64_t disk_latency_us_max = 1000;
-  double written_back = 0;  // fraction of the writes that reach the disk without a sync
+  double writeback_fraction = 0;  // fraction of the writes that reach the disk without a sync
   bool wraps_sequences = false;
   bool reads_committed = false;
   // If true, a broker flushes each append before it acknowledges it (unless it relies on replicas), and most crashes
   // are power losses. Otherwise crashes are process kills, which preserve the page cache, because Kafka's defaults
   // guarantee no more.
-  bool power_cuts = false;
+  bool has_power_loss = false;
   // With power loss: flush using moldau.durable.acks instead of log.flush.interval.messages=1.
   bool durable_acks = false;
   // Mean time between faults of each kind; 0 disables the fault. In a cluster, each fault hits one broker.
-  int64_t end_every_us = 0;      // kill or power loss
+  int64_t crash_every_us = 0;    // kill or power loss
   int64_t restart_every_us = 0;  // clean shutdown
   int64_t reset_every_us = 0;    // all of the node's connections are reset
   int64_t block_every_us = 0;    // a client is temporarily isolated
@@ -77,8 +77,8 @@ struct Plan {
   int64_t move_every_us = 0;        // a partition moves to the other log directory
   int64_t full_disk_every_us = 0;
   int64_t failed_sync_every_us = 0;
-  int64_t client_end_every_us = 0;  // a client is killed and restarted
-  double segment_reset = 0;         // probability that a TCP segment resets its connection
+  int64_t client_crash_every_us = 0;  // a client is killed and restarted
+  double segment_reset = 0;           // probability that a TCP segment resets its connection
 
   [[nodiscard]] bool has_transactions() const { return writers + processors > 0; }
   [[nodiscard]] std::string to_string() const;

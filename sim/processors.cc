@@ -16,15 +16,15 @@ task<bool> process_polled(RecordedTransactions& transactions, Workload& workload
                           Random& random) {
   const std::vector<Read> read = workload.history.operations[reader.last_poll].read;
   transactions.begin();
-  bool is_fine = true;
-  for (const Read& one : read) {
-    if (!is_fine) break;
-    const auto partition = static_cast<int32_t>(one.value % static_cast<Value>(workload.partitions));
-    is_fine = co_await transactions.send({derived_topic_name, partition}, random.below(100), one.value);
+  bool is_ok = true;
+  for (const Read& record : read) {
+    if (!is_ok) break;
+    const auto partition = static_cast<int32_t>(record.value % static_cast<Value>(workload.partitions));
+    is_ok = co_await transactions.send({derived_topic_name, partition}, random.below(100), record.value);
   }
-  is_fine = is_fine && co_await transactions.commit_position(reader);
+  is_ok = is_ok && co_await transactions.commit_position(reader);
   if (random.chance(0.02)) co_await runtime::sleep_ms(transactions.timeout_ms() * 2);
-  co_return co_await transactions.end(is_fine && (workload.draining || random.chance(0.85)));
+  co_return co_await transactions.end(is_ok && (workload.draining || random.chance(0.85)));
 }
 
 // Returns when the producer must be replaced, or the committed position cannot be read.
@@ -35,7 +35,7 @@ task<void> process_until_failure(Cluster& cluster, RecordedTransactions& transac
   std::optional<client::Fetcher> fetcher;
   bool is_committed = false;  // everything consumed so far has been committed
   while (!workload.stopping) {
-    if (!is_committed && !co_await take_positions(cluster, workload, reader, partitions)) co_return;
+    if (!is_committed && !co_await seek_to_committed(cluster, workload, reader, partitions)) co_return;
     // A commit may take effect even though its producer is fenced before it receives the response.
     if (!is_committed)
       for (const auto& [partition, offset] : reader.next) {

@@ -32,29 +32,29 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
   client::Producer producer(cluster, producer_options(workload, random));
   bool broken = false;
   std::vector<Operation>& operations = workload.history.operations;
-  while (!workload.producers_stop && !broken) {
+  while (!workload.producers_stopping && !broken) {
     const auto burst = random.between(1, 6);
     for (int64_t i = 0; i < burst && !broken; ++i) {
       const int partition = static_cast<int>(random.below(static_cast<uint64_t>(workload.partitions)));
       const Value value = workload.next_value++;
       const int64_t timestamp_ms = draw_timestamp_ms(cluster.environment(), random);
-      const size_t at = operations.size();
+      const size_t operation_index = operations.size();
       operations.push_back({.process = process,
                             .invoked_us = Shard::current().now_us(),
                             .completed_us = INT64_MAX,
                             .outcome = Outcome::info,
                             .sent = {{partition_name(partition), value, {}, timestamp_ms}}});
       const size_t size = random.chance(0.15) ? random.below(5000) : random.below(200);
-      const auto on_delivery = [&workload, &broken, at,
+      const auto on_delivery = [&workload, &broken, operation_index,
                                 boots](const client::client_result<client::Delivery>& delivery) {
-        Operation& operation = workload.history.operations[at];
+        Operation& operation = workload.history.operations[operation_index];
         operation.completed_us = Shard::current().now_us();
         if (!delivery) {
           // The Kafka protocol allows this error after a restart: the broker recovers only a producer's last batch and
           // rejects the retry of an earlier one.
-          const bool may_lose_count = boots != workload.boots();
-          if (!may_lose_count || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
-            judge(workload, "a producer", delivery.error());
+          const bool may_have_lost_state = boots != workload.boots();
+          if (!may_have_lost_state || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
+            check_client_error(workload, "a producer", delivery.error());
           broken = true;
           return;
         }
@@ -69,8 +69,8 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
                                                   .timestamp_ms = timestamp_ms},
                                                  on_delivery);
       if (!queued) {
-        operations[at].completed_us = Shard::current().now_us();
-        operations[at].outcome = Outcome::fail;
+        operations[operation_index].completed_us = Shard::current().now_us();
+        operations[operation_index].outcome = Outcome::fail;
         broken = true;
       }
     }
@@ -85,7 +85,7 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
 task<void> produce(Environment& environment, Workload& workload, uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
-  while (!workload.producers_stop) {
+  while (!workload.producers_stopping) {
     Cluster cluster(environment, cluster_options(workload));
     co_await produce_session(cluster, workload, random);
     co_await cluster.close();

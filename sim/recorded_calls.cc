@@ -16,11 +16,11 @@ client::Fetcher make_fetcher(Cluster& cluster, const Workload& workload, const R
 
 namespace {
 
-void note_log_start(Workload& workload, Cluster& cluster, int partition, int64_t offset) {
+void record_log_start(Workload& workload, Cluster& cluster, int partition, int64_t offset) {
   workload.history.log_starts.push_back({.partition = partition_name(partition),
                                          .completed_us = Shard::current().now_us(),
                                          .offset = offset,
-                                         .told_ms = cluster.environment().wall_clock_ms()});
+                                         .wall_clock_ms = cluster.environment().wall_clock_ms()});
 }
 
 // Continues at the log start offset after retention removed the reader's position.
@@ -29,7 +29,7 @@ task<bool> move_to_log_start(Cluster& cluster, Workload& workload, Reader& reade
       {.partition = topic_partition(partition), .timestamp = client::earliest_offset}};
   const auto found = co_await client::find_offsets(cluster, std::move(queries));
   if (!found || found->front().error) co_return false;
-  note_log_start(workload, cluster, partition, found->front().offset);
+  record_log_start(workload, cluster, partition, found->front().offset);
   if (found->front().offset < reader.next[partition]) co_return false;
   reader.next[partition] = found->front().offset;
   reader.repositioned.insert(partition_name(partition));
@@ -43,17 +43,17 @@ std::optional<int64_t> server_of(const Workload& workload, int32_t broker_id, in
   return int64_t{workload.brokers.at(static_cast<size_t>(broker_id - 1))->machine.boots()} * 1000 + broker_id;
 }
 
-void note_watermarks(Workload& workload, Cluster& cluster, const client::FetchedPartition& told, int64_t invoked_us,
-                     int boots_before) {
-  const std::optional<int64_t> server = server_of(workload, told.broker_id, boots_before);
-  if (told.high_watermark < 0 || !server) return;
-  workload.history.watermarks.push_back({.partition = partition_name(told.partition.partition),
+void record_watermarks(Workload& workload, Cluster& cluster, const client::FetchedPartition& fetched,
+                       int64_t invoked_us, int boots_before) {
+  const std::optional<int64_t> server = server_of(workload, fetched.broker_id, boots_before);
+  if (fetched.high_watermark < 0 || !server) return;
+  workload.history.watermarks.push_back({.partition = partition_name(fetched.partition.partition),
                                          .invoked_us = invoked_us,
                                          .completed_us = Shard::current().now_us(),
-                                         .high_watermark = told.high_watermark,
-                                         .last_stable_offset = told.last_stable_offset,
+                                         .high_watermark = fetched.high_watermark,
+                                         .last_stable_offset = fetched.last_stable_offset,
                                          .server = *server});
-  note_log_start(workload, cluster, told.partition.partition, told.log_start_offset);
+  record_log_start(workload, cluster, fetched.partition.partition, fetched.log_start_offset);
 }
 
 }  // namespace
@@ -65,32 +65,32 @@ task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader) {
   if (!fetched) co_return false;
   operation.completed_us = Shard::current().now_us();
   operation.repositioned = std::exchange(reader.repositioned, {});
-  bool fine = true;
+  bool is_ok = true;
   std::optional<int> out_of_range;
-  for (const client::FetchedPartition& one : *fetched) {
-    const int partition = one.partition.partition;
-    for (const client::FetchedRecord& record : one.records)
+  for (const client::FetchedPartition& entry : *fetched) {
+    const int partition = entry.partition.partition;
+    for (const client::FetchedRecord& record : entry.records)
       operation.read.push_back({partition_name(partition), record.offset, value_of(record.value), record.timestamp_ms});
-    if (one.error) {
-      fine = false;
-      judge(workload, "a consumer", *one.error);
-      if (one.error->code == protocol::ErrorCode::offset_out_of_range) out_of_range = partition;
+    if (entry.error) {
+      is_ok = false;
+      check_client_error(workload, "a consumer", *entry.error);
+      if (entry.error->code == protocol::ErrorCode::offset_out_of_range) out_of_range = partition;
     } else {
-      note_watermarks(workload, fetcher.cluster(), one, operation.invoked_us, boots_before);
+      record_watermarks(workload, fetcher.cluster(), entry, operation.invoked_us, boots_before);
     }
-    if (one.next_offset >= 0) reader.next[partition] = one.next_offset;
+    if (entry.next_offset >= 0) reader.next[partition] = entry.next_offset;
   }
   reader.last_poll = workload.history.operations.size();
   workload.history.operations.push_back(std::move(operation));
   if (out_of_range) co_return co_await move_to_log_start(fetcher.cluster(), workload, reader, *out_of_range);
-  co_return fine;
+  co_return is_ok;
 }
 
-NotedCommits note_commits(Workload& workload, const Reader& reader, int generation, Outcome outcome) {
+RecordedCommits record_commits(Workload& workload, const Reader& reader, int generation, Outcome outcome) {
   std::vector<Commit>& commits = workload.history.commits;
-  NotedCommits noted{.offsets = {}, .first = commits.size()};
+  RecordedCommits recorded{.offsets = {}, .first = commits.size()};
   for (const auto& [partition, next] : reader.next) {
-    noted.offsets.push_back(
+    recorded.offsets.push_back(
         {.partition = topic_partition(partition), .offset = next, .leader_epoch = -1, .metadata = {}});
     commits.push_back({.group = reader.group,
                        .partition = partition_name(partition),
@@ -103,12 +103,12 @@ NotedCommits note_commits(Workload& workload, const Reader& reader, int generati
                        .member = reader.member,
                        .assigned_us = reader.assigned_us});
   }
-  noted.end = commits.size();
-  return noted;
+  recorded.end = commits.size();
+  return recorded;
 }
 
-void note_outcome(Workload& workload, const NotedCommits& noted, Outcome outcome) {
-  for (size_t i = noted.first; i < noted.end; ++i) {
+void record_outcome(Workload& workload, const RecordedCommits& recorded, Outcome outcome) {
+  for (size_t i = recorded.first; i < recorded.end; ++i) {
     Commit& commit = workload.history.commits[i];
     commit.completed_us = Shard::current().now_us();
     commit.outcome = outcome;
@@ -119,29 +119,29 @@ void note_outcome(Workload& workload, const NotedCommits& noted, Outcome outcome
 }
 
 task<bool> commit(Cluster& cluster, Workload& workload, Reader reader, client::CommittingMember member) {
-  const NotedCommits noted = note_commits(workload, reader, member.generation, Outcome::info);
-  if (noted.offsets.empty()) co_return true;
-  const auto outcome = co_await client::commit_offsets(cluster, reader.group, noted.offsets, std::move(member));
-  note_outcome(workload, noted, outcome ? Outcome::ok : Outcome::info);
-  if (!outcome) judge(workload, "a committing consumer", outcome.error());
+  const RecordedCommits recorded = record_commits(workload, reader, member.generation, Outcome::info);
+  if (recorded.offsets.empty()) co_return true;
+  const auto outcome = co_await client::commit_offsets(cluster, reader.group, recorded.offsets, std::move(member));
+  record_outcome(workload, recorded, outcome ? Outcome::ok : Outcome::info);
+  if (!outcome) check_client_error(workload, "a committing consumer", outcome.error());
   co_return outcome.has_value();
 }
 
-task<std::map<int, int64_t>> ask_committed(Cluster& cluster, Workload& workload, std::string group) {
+task<std::map<int, int64_t>> fetch_committed(Cluster& cluster, Workload& workload, std::string group) {
   const int64_t invoked_us = Shard::current().now_us();
   const auto found = co_await client::committed_offsets(cluster, group, workload.isolation);
   std::map<int, int64_t> offsets;
   if (!found) co_return offsets;
   for (int i = 0; i < workload.partitions; ++i) offsets[i] = -1;
-  for (const client::CommittedOffset& each : *found) offsets[each.partition.partition] = each.offset;
+  for (const client::CommittedOffset& entry : *found) offsets[entry.partition.partition] = entry.offset;
   for (const auto& [partition, offset] : offsets)
     workload.history.committed.push_back(
         {group, partition_name(partition), invoked_us, Shard::current().now_us(), offset});
   co_return offsets;
 }
 
-task<bool> take_positions(Cluster& cluster, Workload& workload, Reader& reader, std::set<int> partitions) {
-  const std::map<int, int64_t> committed = co_await ask_committed(cluster, workload, reader.group);
+task<bool> seek_to_committed(Cluster& cluster, Workload& workload, Reader& reader, std::set<int> partitions) {
+  const std::map<int, int64_t> committed = co_await fetch_committed(cluster, workload, reader.group);
   if (committed.empty()) co_return false;
   reader.next.clear();
   for (const int partition : partitions) {
@@ -151,20 +151,20 @@ task<bool> take_positions(Cluster& cluster, Workload& workload, Reader& reader, 
   co_return true;
 }
 
-void note_membership(Workload& workload, Reader& reader, std::string identity, int generation, int64_t asked_us,
-                     const std::vector<client::TopicPartition>& partitions) {
+void record_membership(Workload& workload, Reader& reader, std::string identity, int generation, int64_t requested_us,
+                       const std::vector<client::TopicPartition>& partitions) {
   reader.member = std::move(identity);
   reader.assigned_us = Shard::current().now_us();
-  Membership& noted = workload.history.memberships.emplace_back();
-  noted.group = reader.group;
-  noted.identity = reader.member;
-  noted.generation = generation;
-  noted.asked_us = asked_us;
-  noted.learned_us = reader.assigned_us;
-  for (const client::TopicPartition& one : partitions) noted.partitions.insert(partition_name(one));
+  Membership& recorded = workload.history.memberships.emplace_back();
+  recorded.group = reader.group;
+  recorded.identity = reader.member;
+  recorded.generation = generation;
+  recorded.requested_us = requested_us;
+  recorded.assigned_us = reader.assigned_us;
+  for (const client::TopicPartition& entry : partitions) recorded.partitions.insert(partition_name(entry));
 }
 
-task<void> look_up_time(Cluster& cluster, Workload& workload, runtime::simulated::Random& random) {
+task<void> look_up_timestamp(Cluster& cluster, Workload& workload, runtime::simulated::Random& random) {
   const int partition = static_cast<int>(random.below(static_cast<uint64_t>(workload.partitions)));
   const int64_t timestamp_ms = cluster.environment().wall_clock_ms() - random.between(0, 15'000);
   const int64_t invoked_us = Shard::current().now_us();
@@ -176,7 +176,7 @@ task<void> look_up_time(Cluster& cluster, Workload& workload, runtime::simulated
                                       .completed_us = Shard::current().now_us(),
                                       .timestamp_ms = timestamp_ms,
                                       .found_offset = found->front().offset,
-                                      .told_ms = cluster.environment().wall_clock_ms()});
+                                      .wall_clock_ms = cluster.environment().wall_clock_ms()});
 }
 
 }  // namespace moldau::sim

@@ -29,25 +29,25 @@ struct Reader {
 // Polls once. Returns false if the caller must create a new fetcher.
 runtime::task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader);
 // A commit of a reader's position: the offsets to send, and their index range in History::commits.
-struct NotedCommits {
+struct RecordedCommits {
   std::vector<client::CommittedOffset> offsets;
   size_t first = 0;
   size_t end = 0;
 };
-[[nodiscard]] NotedCommits note_commits(Workload& workload, const Reader& reader, int generation, Outcome outcome);
-void note_outcome(Workload& workload, const NotedCommits& commits, Outcome outcome);
+[[nodiscard]] RecordedCommits record_commits(Workload& workload, const Reader& reader, int generation, Outcome outcome);
+void record_outcome(Workload& workload, const RecordedCommits& commits, Outcome outcome);
 // Commits the reader's position, as `member` of its group or, by default, as a non-member.
 runtime::task<bool> commit(client::Cluster& cluster, Workload& workload, Reader reader,
                            client::CommittingMember member = {});
 // Returns the group's committed offset for every partition, -1 if it has none. Returns an empty map after an error.
-runtime::task<std::map<int, int64_t>> ask_committed(client::Cluster& cluster, Workload& workload, std::string group);
+runtime::task<std::map<int, int64_t>> fetch_committed(client::Cluster& cluster, Workload& workload, std::string group);
 // Moves the reader to its group's committed offsets in `partitions`. Returns false after an error.
-runtime::task<bool> take_positions(client::Cluster& cluster, Workload& workload, Reader& reader,
-                                   std::set<int> partitions);
+runtime::task<bool> seek_to_committed(client::Cluster& cluster, Workload& workload, Reader& reader,
+                                      std::set<int> partitions);
 // Records that the reader has received an assignment from its group, in response to a request sent at `requested_us`.
-void note_membership(Workload& workload, Reader& reader, std::string identity, int generation, int64_t asked_us,
-                     const std::vector<client::TopicPartition>& partitions);
+void record_membership(Workload& workload, Reader& reader, std::string identity, int generation, int64_t requested_us,
+                       const std::vector<client::TopicPartition>& partitions);
 // Looks up the offset for a random recent timestamp in a random partition.
-runtime::task<void> look_up_time(client::Cluster& cluster, Workload& workload, runtime::simulated::Random& random);
+runtime::task<void> look_up_timestamp(client::Cluster& cluster, Workload& workload, runtime::simulated::Random& random);
 
 }  // namespace moldau::sim

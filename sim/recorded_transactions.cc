@@ -28,14 +28,14 @@ RecordedTransactions::RecordedTransactions(client::Cluster& cluster, Workload& w
       timeout_ms_(random.between(500, 5000)),
       producer_(cluster, transaction_options(std::move(transactional_id), timeout_ms_, random)) {}
 
-void RecordedTransactions::judge(const client::Error& error) {
+void RecordedTransactions::check_error(const client::Error& error) {
   trace(protocol::error_name(error.code));
   // Another client has taken over the transactional id, or the transaction had timed out.
   if (error.code == protocol::ErrorCode::invalid_producer_epoch) return;
   // After a restart, the broker recovers only a producer's last batch and rejects the retry of an earlier one.
-  const bool may_lose_count = boots_ != workload_.boots();
-  if (may_lose_count && error.code == protocol::ErrorCode::out_of_order_sequence_number) return;
-  sim::judge(workload_, "a transaction", error);
+  const bool may_have_lost_state = boots_ != workload_.boots();
+  if (may_have_lost_state && error.code == protocol::ErrorCode::out_of_order_sequence_number) return;
+  sim::check_client_error(workload_, "a transaction", error);
 }
 
 void RecordedTransactions::trace(std::string_view what) {
@@ -46,7 +46,7 @@ void RecordedTransactions::trace(std::string_view what) {
 
 task<bool> RecordedTransactions::init() {
   const auto ready = co_await producer_.init();
-  if (!ready) judge(ready.error());
+  if (!ready) check_error(ready.error());
   trace(ready ? "init" : "init failed");
   co_return ready.has_value();
 }
@@ -70,11 +70,12 @@ task<bool> RecordedTransactions::send(client::TopicPartition partition, size_t s
                                       std::optional<Value> source) {
   const Value value = workload_.next_value++;
   const int64_t timestamp_ms = cluster_.environment().wall_clock_ms();
-  const size_t place = operation().sent.size();
+  const size_t sent_index = operation().sent.size();
   operation().sent.push_back({partition_name(partition), value, {}, timestamp_ms, source});
-  const auto on_delivery = [&workload = workload_, at = operation_,
-                            place](const client::client_result<client::Delivery>& delivery) {
-    if (delivery && delivery->offset >= 0) workload.history.operations[at].sent[place].offset = delivery->offset;
+  const auto on_delivery = [&workload = workload_, operation_index = operation_,
+                            sent_index](const client::client_result<client::Delivery>& delivery) {
+    if (delivery && delivery->offset >= 0)
+      workload.history.operations[operation_index].sent[sent_index].offset = delivery->offset;
   };
   trace("send");
   const auto queued = co_await producer_.send({.topic = partition.topic,
@@ -84,37 +85,37 @@ task<bool> RecordedTransactions::send(client::TopicPartition partition, size_t s
                                                .headers = {},
                                                .timestamp_ms = timestamp_ms},
                                               on_delivery);
-  if (!queued) judge(queued.error());
+  if (!queued) check_error(queued.error());
   co_return queued.has_value();
 }
 
 task<bool> RecordedTransactions::commit_position(const Reader& reader, client::CommittingMember member) {
-  commits_ = note_commits(workload_, reader, member.generation, Outcome::fail);
+  commits_ = record_commits(workload_, reader, member.generation, Outcome::fail);
   const auto committed = co_await producer_.commit_offsets(group_, commits_->offsets, std::move(member));
-  if (!committed) judge(committed.error());
+  if (!committed) check_error(committed.error());
   co_return committed.has_value();
 }
 
-void RecordedTransactions::note(Outcome outcome) {
+void RecordedTransactions::set_outcome(Outcome outcome) {
   trace(outcome == Outcome::ok ? "committed" : outcome == Outcome::fail ? "aborted" : "commit");
   operation().completed_us = Shard::current().now_us();
   operation().outcome = outcome;
-  if (commits_) note_outcome(workload_, *commits_, outcome);
+  if (commits_) record_outcome(workload_, *commits_, outcome);
 }
 
-task<bool> RecordedTransactions::end(bool commits) {
-  const auto flushed = commits ? co_await producer_.flush() : client::client_result<>{};
-  if (!flushed) judge(flushed.error());
-  if (commits && flushed) {
-    note(Outcome::info);
+task<bool> RecordedTransactions::end(bool should_commit) {
+  const auto flushed = should_commit ? co_await producer_.flush() : client::client_result<>{};
+  if (!flushed) check_error(flushed.error());
+  if (should_commit && flushed) {
+    set_outcome(Outcome::info);
     const auto committed = co_await producer_.commit();
-    note(committed ? Outcome::ok : Outcome::info);
-    if (!committed) judge(committed.error());
+    set_outcome(committed ? Outcome::ok : Outcome::info);
+    if (!committed) check_error(committed.error());
     co_return committed.has_value();
   }
   const auto aborted = co_await producer_.abort();
-  note(Outcome::fail);
-  if (!aborted) judge(aborted.error());
+  set_outcome(Outcome::fail);
+  if (!aborted) check_error(aborted.error());
   co_return aborted.has_value();
 }
 

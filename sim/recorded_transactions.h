@@ -24,7 +24,7 @@ class RecordedTransactions {
   runtime::task<bool> send(client::TopicPartition partition, size_t size_bytes, std::optional<Value> source = {});
   runtime::task<bool> commit_position(const Reader& reader, client::CommittingMember member = {});
   // Aborts the transaction if it cannot be committed.
-  runtime::task<bool> end(bool commits);
+  runtime::task<bool> end(bool should_commit);
   // Whether the last transaction is known to be committed.
   [[nodiscard]] bool is_committed() const { return workload_.history.operations[operation_].outcome == Outcome::ok; }
   runtime::task<void> close() { return producer_.close(); }
@@ -33,8 +33,8 @@ class RecordedTransactions {
 
  private:
   Operation& operation() { return workload_.history.operations[operation_]; }
-  void note(Outcome outcome);
-  void judge(const client::Error& error);
+  void set_outcome(Outcome outcome);
+  void check_error(const client::Error& error);
   void trace(std::string_view what);  // with the producer's id and epoch
 
   client::Cluster& cluster_;
@@ -45,7 +45,7 @@ class RecordedTransactions {
   client::TransactionalProducer producer_;
   int boots_ = 0;         // total broker boot count when the transaction began
   size_t operation_ = 0;  // index into History::operations
-  std::optional<NotedCommits> commits_;
+  std::optional<RecordedCommits> commits_;
 };
 
 }  // namespace moldau::sim

@@ -24,7 +24,7 @@ using runtime::simulated::World;
 namespace {
 
 constexpr int64_t second_us = 1'000'000;
-constexpr int64_t patience_us = 120 * second_us;  // limit for each step after the faults have healed
+constexpr int64_t recovery_timeout_us = 120 * second_us;  // limit for each step after the faults have healed
 constexpr int brokers_in_cluster = 3;
 
 std::vector<std::pair<std::string, std::string>> topic_configs(const Plan& plan) {
@@ -41,19 +41,19 @@ class Scenario {
       : plan_(options.cluster ? draw_cluster_plan(options.seed) : draw_plan(options.seed)),
         world_(options.seed),
         clients_(world_),
-        workload_{
-            .world = world_,
-            .partitions = plan_.partitions,
-            .topic_configs = topic_configs(plan_),
-            .has_derived_topic = plan_.processors > 0,
-            .has_old_transactions = plan_.has_transactions() && plan_.old_transactions,
-            .wraps_sequences = plan_.wraps_sequences,
-            .isolation =
-                plan_.reads_committed ? client::Isolation::read_committed : client::Isolation::read_uncommitted,
-            .has_delayed_topic = plan_.has_delayed_records,
-            .removes_records = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
-            .disks_are_damaged = plan_.cluster && plan_.cluster->blackout_every_us + plan_.cluster->damage_every_us > 0,
-            .history = {}} {
+        workload_{.world = world_,
+                  .partitions = plan_.partitions,
+                  .topic_configs = topic_configs(plan_),
+                  .has_derived_topic = plan_.processors > 0,
+                  .has_old_transactions = plan_.has_transactions() && plan_.old_transactions,
+                  .wraps_sequences = plan_.wraps_sequences,
+                  .isolation =
+                      plan_.reads_committed ? client::Isolation::read_committed : client::Isolation::read_uncommitted,
+                  .has_delayed_topic = plan_.has_delayed_records,
+                  .removes_records = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
+                  .has_disk_corruption =
+                      plan_.cluster && plan_.cluster->blackout_every_us + plan_.cluster->corrupt_every_us > 0,
+                  .history = {}} {
     workload_.history.retention_ms = plan_.retention_ms;
     workload_.history.retention_bytes = plan_.retention_bytes;
     workload_.history.has_transactions = plan_.has_transactions();
@@ -66,10 +66,10 @@ class Scenario {
       world_.set_trace_sink([](std::string line) { fmt::print(stderr, "{}\n", line); });
     }
     set_log_sink([this, trace = options.trace](LogLevel, std::string_view line) {
-      note_full_truncation(line);
+      record_full_truncation(line);
       if (!trace) return;
-      const Node* of = world_.current_node();
-      fmt::print(stderr, "{:>12} log {}: {}\n", world_.now_us(), of == nullptr ? "" : of->host, line);
+      const Node* node = world_.current_node();
+      fmt::print(stderr, "{:>12} log {}: {}\n", world_.now_us(), node == nullptr ? "" : node->host, line);
     });
   }
   ~Scenario() { set_log_sink(nullptr); }
@@ -78,32 +78,32 @@ class Scenario {
     for (const auto& server : servers_) server->keep_running();
     if (run_load()) stop_load();
     if (plan_.has_transactions()) await("10.0.3.5", "transactions are still open", await_transactions);
-    if (!result_.faults.empty()) explain_standstill();
+    if (!result_.failures.empty()) explain_stall();
     Workload::State before;
     Workload::State after;
-    if (result_.faults.empty() && read_all("10.0.3.1", before)) {
-      note_final_reads(before);
+    if (result_.failures.empty() && read_all("10.0.3.1", before)) {
+      record_final_reads(before);
       check_replicas("10.0.3.3");
       // New processes must recover the same state from the disks.
-      end_all_servers();
+      crash_all_servers();
       if (read_all("10.0.3.2", after))
         if (const auto differs = difference(before, after, workload_.removes_records))
-          result_.faults.push_back("a restart changed the state: " + *differs);
+          result_.failures.push_back("a restart changed the state: " + *differs);
       check_replicas("10.0.3.4");
     }
     for (const auto& server : servers_)
       if (faults_ && server.get() != faults_->bad_node() && !server->failure().empty())
-        result_.faults.push_back(fmt::format("healthy node {} exited: {}", server->id, server->failure()));
-    for (std::string& surprise : workload_.surprises) result_.faults.push_back(std::move(surprise));
+        result_.failures.push_back(fmt::format("healthy node {} exited: {}", server->id, server->failure()));
+    for (std::string& violation : workload_.violations) result_.failures.push_back(std::move(violation));
     for (const Finding& finding : check(workload_.history))
-      result_.faults.push_back(fmt::format("{}: {}", name_of(finding.anomaly), finding.text));
+      result_.failures.push_back(fmt::format("{}: {}", name_of(finding.anomaly), finding.text));
     summarize();
     return std::move(result_);
   }
 
  private:
   // The offset of a follower's full truncation is visible only in its log output.
-  void note_full_truncation(std::string_view line) {
+  void record_full_truncation(std::string_view line) {
     constexpr std::string_view before_offset = ", starts at offset ";
     const size_t at = line.find(before_offset);
     if (at == std::string_view::npos || !line.contains("truncating fully")) return;
@@ -120,7 +120,7 @@ class Scenario {
       targets_.brokers.push_back(servers_.back().get());
     }
     if (!plan_.cluster) return;
-    if (plan_.cluster->has_equal_nodes) {
+    if (plan_.cluster->is_combined_mode) {
       targets_.controllers = targets_.brokers;
       return;
     }
@@ -133,7 +133,7 @@ class Scenario {
     Node& admin = world_.add_node("10.0.1.1");
     world_.boot(admin, [this](Environment& environment) { return prepare_cluster(environment, workload_); });
     if (!world_.run_until([&] { return workload_.topic_exists; }, 60 * second_us)) {
-      result_.faults.push_back("creating the topic took more than a minute");
+      result_.failures.push_back("creating the topic took more than a minute");
       return false;
     }
     add_clients();
@@ -185,8 +185,9 @@ class Scenario {
           true);
     }
     for (int i = 0; i < plan_.share_workers; ++i)
-      clients_.add(fmt::format("10.0.2.{}", 230 + i),
-                   [this](Environment& environment) { return work(environment, workload_, world_.random().next()); });
+      clients_.add(fmt::format("10.0.2.{}", 230 + i), [this](Environment& environment) {
+        return run_share_worker(environment, workload_, world_.random().next());
+      });
     if (plan_.has_delayed_records) {
       add_producer(
           [this](Environment& environment) { return write_delayed(environment, workload_, world_.random().next()); });
@@ -211,43 +212,43 @@ class Scenario {
     faults_->heal();
     world_.run_for(4 * second_us);
     faults_->heal();
-    workload_.producers_stop = true;
+    workload_.producers_stopping = true;
     const auto producers_ended = [this] {
       return std::ranges::none_of(producers_, [this](const std::string& host) { return clients_.is_running(host); });
     };
-    if (!world_.run_until(producers_ended, patience_us))
-      result_.faults.push_back("producers did not finish within two minutes after the last fault");
+    if (!world_.run_until(producers_ended, recovery_timeout_us))
+      result_.failures.push_back("producers did not finish within two minutes after the last fault");
     workload_.draining = true;
     const std::map<Partition, int64_t> goals = acknowledged_ends();
-    std::string behind;
-    if (!world_.run_until([&] { return (behind = find_behind(goals)).empty(); }, patience_us))
-      result_.faults.push_back("a consumer did not catch up within two minutes after the last fault: " + behind);
+    std::string lag;
+    if (!world_.run_until([&] { return (lag = find_lagging_group(goals)).empty(); }, recovery_timeout_us))
+      result_.failures.push_back("a consumer did not catch up within two minutes after the last fault: " + lag);
     if (plan_.share_workers > 0) {
       await("10.0.3.6", "the share group has not caught up", await_share_group);
-      for (int i = 0; i < plan_.partitions; ++i) workload_.history.shared_partitions.insert(partition_name(i));
+      for (int i = 0; i < plan_.partitions; ++i) workload_.history.drained_share_partitions.insert(partition_name(i));
     }
-    if (!world_.run_until([&] { return (behind = find_late(workload_)).empty(); }, patience_us))
-      result_.faults.push_back("two minutes after the last fault: " + behind);
+    if (!world_.run_until([&] { return (lag = find_undelivered(workload_)).empty(); }, recovery_timeout_us))
+      result_.failures.push_back("two minutes after the last fault: " + lag);
     workload_.stopping = true;
-    clients_.let_end();
-    if (!world_.run_until([this] { return !clients_.is_any_running(); }, patience_us))
-      result_.faults.push_back("clients did not finish within two minutes after the last fault");
+    clients_.disable_restarts();
+    if (!world_.run_until([this] { return !clients_.is_any_running(); }, recovery_timeout_us))
+      result_.failures.push_back("clients did not finish within two minutes after the last fault");
   }
 
   // Reports fenced brokers and the first leaderless partition, according to the node with the latest metadata.
-  void explain_standstill() {
+  void explain_stall() {
     metadata::MetadataImagePtr image;
     for (const auto& server : servers_)
       if (auto known = server->metadata(); known && (!image || known->offset > image->offset)) image = std::move(known);
     if (!image) return;
     for (const auto& [id, broker] : image->brokers)
-      if (broker->fenced) result_.faults.push_back(fmt::format("broker {} is fenced", id));
+      if (broker->fenced) result_.failures.push_back(fmt::format("broker {} is fenced", id));
     for (const auto& [name, topic] : image->topics_by_name)
       for (const metadata::Partition& partition : topic->partitions)
         if (partition.leader == metadata::no_leader)
-          return result_.faults.push_back(fmt::format("{}-{} has no leader: ISR {}, eligible {}, last known {}",
-                                                      topic->name, partition.index, partition.isr,
-                                                      partition.eligible_leader_replicas, partition.last_known_elr));
+          return result_.failures.push_back(fmt::format("{}-{} has no leader: ISR {}, eligible {}, last known {}",
+                                                        topic->name, partition.index, partition.isr,
+                                                        partition.eligible_leader_replicas, partition.last_known_elr));
   }
 
   // Returns the end offset of the acknowledged records in each partition.
@@ -260,7 +261,7 @@ class Scenario {
     return ends;
   }
   // Describes a group whose committed offset is below its goal. Returns an empty string if there is none.
-  std::string find_behind(const std::map<Partition, int64_t>& goals) {
+  std::string find_lagging_group(const std::map<Partition, int64_t>& goals) {
     for (const std::string& group : groups_)
       for (const auto& [partition, goal] : goals)
         if (const int64_t at = workload_.acknowledged_commits[{group, partition}]; at < goal)
@@ -273,8 +274,8 @@ class Scenario {
     bool& done = reads_done_.emplace_back(false);
     world_.boot(reader,
                 [&](Environment& environment) { return read_state(environment, workload_, groups_, state, done); });
-    if (world_.run_until([&] { return done; }, patience_us)) return true;
-    result_.faults.push_back("the final state could not be read within two minutes");
+    if (world_.run_until([&] { return done; }, recovery_timeout_us)) return true;
+    result_.failures.push_back("the final state could not be read within two minutes");
     return false;
   }
 
@@ -283,16 +284,16 @@ class Scenario {
     await(std::move(host), "the replicas are not identical and in sync", compare_replicas);
   }
   // Runs a client that waits until `problem` is empty.
-  void await(std::string host, std::string_view fault,
+  void await(std::string host, std::string_view failure,
              task<void> (*wait)(Environment& environment, const Workload& workload, std::string& problem)) {
     std::string& problem = problems_.emplace_back("no check has completed");
     world_.boot(world_.add_node(std::move(host)),
                 [&](Environment& environment) { return wait(environment, workload_, problem); });
-    if (!world_.run_until([&] { return problem.empty(); }, patience_us))
-      result_.faults.push_back(fmt::format("{} after two minutes: {}", fault, problem));
+    if (!world_.run_until([&] { return problem.empty(); }, recovery_timeout_us))
+      result_.failures.push_back(fmt::format("{} after two minutes: {}", failure, problem));
   }
 
-  void note_final_reads(const Workload::State& state) {
+  void record_final_reads(const Workload::State& state) {
     for (const auto& [partition, log] : state.logs)
       workload_.history.final_reads.push_back({.partition = partition,
                                                .log_start_offset = log.start_offset,
@@ -300,11 +301,11 @@ class Scenario {
                                                .size_bytes = log.size_bytes});
   }
 
-  void end_all_servers() {
-    const bool is_power_cut = plan_.power_cuts && !(plan_.cluster && plan_.cluster->relies_on_replicas);
+  void crash_all_servers() {
+    const bool is_power_loss = plan_.has_power_loss && !(plan_.cluster && plan_.cluster->relies_on_replicas);
     for (const auto& server : servers_) {
       if (!server->machine.is_running()) continue;
-      is_power_cut ? world_.crash(server->machine) : world_.kill(server->machine);
+      is_power_loss ? world_.crash(server->machine) : world_.kill(server->machine);
     }
   }
 

@@ -14,7 +14,7 @@ struct SeedOptions {
 };
 
 struct SeedResult {
-  std::vector<std::string> faults;  // empty if the seed passed
+  std::vector<std::string> failures;  // empty if the seed passed
   uint64_t trace_hash = 0;
   uint64_t events = 0;
   int64_t simulated_us = 0;

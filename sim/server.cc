@@ -38,7 +38,7 @@ std::string broker_properties(const Plan& plan) {
       offsets_partitions, plan.checkpoint_ms, share_lock_ms, share_lock_ms, share_delivery_limit);
 }
 
-std::string lone_node_properties(const Plan& plan, int id) {
+std::string standalone_properties(const Plan& plan, int id) {
   return fmt::format(
              "process.roles=broker,controller\nnode.id={1}\nlisteners=PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093\n"
              "advertised.listeners=PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093\n"
@@ -63,7 +63,7 @@ std::string cluster_properties(const Plan& plan, int id) {
                         "leader.imbalance.check.interval.seconds={}\n",
                         host_of(id), log_directories[0], cluster.balance_every_s);
   const std::string roles =
-      cluster.has_equal_nodes
+      cluster.is_combined_mode
           ? fmt::format(
                 "process.roles=broker,controller\nlisteners=PLAINTEXT://{0}:9092,CONTROLLER://{0}:9093\n"
                 "controller.quorum.voters=1@{1}:9093,2@{2}:9093,3@{3}:9093\nleader.imbalance.check.interval.seconds={4}"
@@ -79,11 +79,11 @@ std::string cluster_properties(const Plan& plan, int id) {
 }
 
 metadata::LoadedConfig config_of(const Plan& plan, int id) {
-  const std::string properties = plan.cluster ? cluster_properties(plan, id) : lone_node_properties(plan, id);
+  const std::string properties = plan.cluster ? cluster_properties(plan, id) : standalone_properties(plan, id);
   metadata::ConfigInput input{.file_name = "server.properties", .file_bytes = properties, .overrides = {}};
   const bool is_broker = id != controller_id;
   if (plan.roll_ms > 0 && is_broker) input.overrides.push_back(fmt::format("log.roll.ms={}", plan.roll_ms));
-  if (plan.power_cuts && !(plan.cluster && plan.cluster->relies_on_replicas) && is_broker)
+  if (plan.has_power_loss && !(plan.cluster && plan.cluster->relies_on_replicas) && is_broker)
     input.overrides.push_back(plan.durable_acks ? "moldau.durable.acks=true" : "log.flush.interval.messages=1");
   auto loaded = metadata::load_node_config(input);
   if (!loaded) fmt::print(stderr, "{}\n", fmt::join(loaded.error(), "\n"));
@@ -93,17 +93,17 @@ metadata::LoadedConfig config_of(const Plan& plan, int id) {
 
 }  // namespace
 
-Server::Server(World& world, const Plan& plan, int own_id)
-    : id(own_id),
+Server::Server(World& world, const Plan& plan, int node_id)
+    : id(node_id),
       machine(world.add_node(host_of(id), id == controller_id ? 1 : plan.shards)),
       world_(world),
-      is_alone_(!plan.cluster),
+      is_standalone_(!plan.cluster),
       config_(config_of(plan, id)) {}
 
 void Server::keep_running() {
-  if (!machine.is_running() && world_.now_us() >= away_until_us_) {
+  if (!machine.is_running() && world_.now_us() >= down_until_us_) {
     if (before_boot_) std::exchange(before_boot_, nullptr)();
-    if (!is_alone_) machine.disk.preallocation_max_bytes = 12'000;  // matches log.index.size.max.bytes
+    if (!is_standalone_) machine.disk.max_preallocation_bytes = 12'000;  // matches log.index.size.max.bytes
     process_ = std::make_shared<Process>();
     world_.boot(machine, [this, process = process_](Environment& environment) { return serve(environment, *process); });
   }
@@ -115,29 +115,29 @@ task<void> Server::serve(Environment& environment, Process& process) {
   const auto node = std::make_unique<server::Node>(environment, config_);
   process.node = node.get();
   // A standalone node keeps running after a fatal error where possible, so that its clients can finish.
-  if (!is_alone_)
-    node->on_fatal = [this, &process](const std::string& why) {
-      failure_ = why;
-      has_given_up_ = true;
-      process.is_asked_to_stop = true;
-      process.node->give_up_start();
+  if (!is_standalone_)
+    node->on_fatal = [this, &process](const std::string& reason) {
+      failure_ = reason;
+      has_failed_ = true;
+      process.stop_requested = true;
+      process.node->abort_startup();
     };
   const auto started = co_await node->start();
   if (!started) log_warning("the node cannot start: {}", started.error());
-  if (!process.is_asked_to_stop) has_given_up_ = !started;
-  while (started && !process.is_asked_to_stop) co_await runtime::sleep_ms(20);
+  if (!process.stop_requested) has_failed_ = !started;
+  while (started && !process.stop_requested) co_await runtime::sleep_ms(20);
   co_await node->stop();
   process.node = nullptr;
 }
 
-void Server::ask_to_stop() {
+void Server::request_stop() {
   if (!machine.is_running()) return;
-  process_->is_asked_to_stop = true;
-  if (!is_alone_ && process_->node != nullptr) process_->node->give_up_start();
+  process_->stop_requested = true;
+  if (!is_standalone_ && process_->node != nullptr) process_->node->abort_startup();
 }
 
-bool Server::complains() const {
-  if (has_given_up_) return true;
+bool Server::is_unhealthy() const {
+  if (has_failed_) return true;
   return machine.is_running() && process_->node != nullptr && !process_->node->problems().empty();
 }
 

@@ -36,9 +36,9 @@ class Server {
   // From now on, a process that is down is booted again within a second.
   void keep_running();
   // Requests a clean shutdown. The process is restarted afterward.
-  void ask_to_stop();
+  void request_stop();
   // Once the process is down, it is not booted before this time.
-  void keep_away_until(int64_t time_us) { away_until_us_ = time_us; }
+  void keep_down_until(int64_t time_us) { down_until_us_ = time_us; }
   void before_next_boot(std::function<void()> action) { before_boot_ = std::move(action); }
   // The newest metadata of the process; null if it is down or has none yet.
   [[nodiscard]] metadata::MetadataImagePtr metadata() const;
@@ -48,22 +48,22 @@ class Server {
   [[nodiscard]] const std::string& failure() const { return failure_; }
   // Whether the node has hit a fatal error or failed to start since it was last ready, or its health check reports a
   // problem.
-  [[nodiscard]] bool complains() const;
+  [[nodiscard]] bool is_unhealthy() const;
 
  private:
   struct Process {
-    bool is_asked_to_stop = false;
+    bool stop_requested = false;
     server::Node* node = nullptr;  // null when not running
   };
   runtime::task<void> serve(runtime::Environment& environment, Process& process);
 
   runtime::simulated::World& world_;
-  const bool is_alone_;
+  const bool is_standalone_;
   const metadata::LoadedConfig config_;
   std::shared_ptr<Process> process_;
   std::string failure_;
-  bool has_given_up_ = false;
-  int64_t away_until_us_ = 0;
+  bool has_failed_ = false;
+  int64_t down_until_us_ = 0;
   std::function<void()> before_boot_;
 };
 

@@ -19,7 +19,7 @@ static task<bool> audit_fetch(SessionReader& reader, Workload& workload) {
     const SessionReader::Position& actual = before.positions[i];
     if (actual.error != ErrorCode::none || known[i].error != ErrorCode::none) continue;
     if (actual == after.positions[i] && actual != known[i] && reader.positions[i] == known[i])
-      workload.surprises.push_back(fmt::format(
+      workload.violations.push_back(fmt::format(
           "a fetch session stalls at offset {} of partition {} with log [{}, {}), although the log is [{}, {})",
           known[i].offset, i, known[i].log_start_offset, known[i].high_watermark, actual.log_start_offset,
           actual.high_watermark));

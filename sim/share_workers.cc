@@ -24,7 +24,7 @@ using runtime::simulated::Random;
 namespace {
 
 constexpr const char* group_name = "workers";
-enum Answer : int8_t { gap = 0, accepts = 1, releases = 2, rejects = 3 };
+enum AcknowledgeType : int8_t { ack_gap = 0, ack_accept = 1, ack_release = 2, ack_reject = 3 };
 
 class Session {
  public:
@@ -50,22 +50,22 @@ class Session {
     auto& topic = request.topics.emplace_back();
     topic.topic_id = topic_id_;
     topic.partitions.emplace_back().partition_index = partition_;
-    const int64_t asked_us = Shard::current().now_us();
-    const auto reply = co_await leader_->call<protocol::ShareFetchResponse>(std::move(request));
-    if (!reply || reply->message.error_code != ErrorCode::none) co_return false;
-    note_alive(asked_us);
-    for (const auto& answered : reply->message.responses)
-      for (const auto& partition : answered.partitions) {
+    const int64_t requested_us = Shard::current().now_us();
+    const auto decoded = co_await leader_->call<protocol::ShareFetchResponse>(std::move(request));
+    if (!decoded || decoded->message.error_code != ErrorCode::none) co_return false;
+    confirm_locks(requested_us);
+    for (const auto& topic_response : decoded->message.responses)
+      for (const auto& partition : topic_response.partitions) {
         if (partition.error_code != ErrorCode::none) co_return false;
-        take(partition, asked_us);
+        record_deliveries(partition, requested_us);
       }
     co_return true;
   }
 
-  [[nodiscard]] bool holds_records() const { return !held_.empty(); }
+  [[nodiscard]] bool holds_records() const { return !acquired_.empty(); }
 
   // Acknowledges some of the acquired records.
-  task<bool> answer() {
+  task<bool> acknowledge() {
     protocol::ShareAcknowledgeRequest request;
     request.group_id = group_name;
     request.member_id = member_;
@@ -74,54 +74,57 @@ class Session {
     topic.topic_id = topic_id_;
     auto& partition = topic.partitions.emplace_back();
     partition.partition_index = partition_;
-    std::vector<Held> kept;
-    const size_t first = workload_.history.share_answers.size();
-    for (const Held& held : held_) {
+    std::vector<AcquiredRecord> kept;
+    const size_t first = workload_.history.share_acknowledgements.size();
+    for (const AcquiredRecord& acquired : acquired_) {
       if (!workload_.draining && random_.chance(0.15)) {
-        kept.push_back(held);
+        kept.push_back(acquired);
         continue;
       }
-      Answer type = workload_.draining || random_.chance(0.8) ? accepts : random_.chance(0.7) ? releases : rejects;
-      if (!held.delivery) type = gap;
+      AcknowledgeType type = workload_.draining || random_.chance(0.8) ? ack_accept
+                             : random_.chance(0.7)                     ? ack_release
+                                                                       : ack_reject;
+      if (!acquired.delivery) type = ack_gap;
       auto& batch = partition.acknowledgement_batches.emplace_back();
-      batch.first_offset = batch.last_offset = held.offset;
+      batch.first_offset = batch.last_offset = acquired.offset;
       batch.acknowledge_types = {type};
-      if (type != gap)
-        workload_.history.share_answers.push_back({.partition = partition_name(partition_),
-                                                   .offset = held.offset,
-                                                   .ends = type != releases,
-                                                   .invoked_us = Shard::current().now_us()});
+      if (type != ack_gap)
+        workload_.history.share_acknowledgements.push_back({.partition = partition_name(partition_),
+                                                            .offset = acquired.offset,
+                                                            .is_terminal = type != ack_release,
+                                                            .invoked_us = Shard::current().now_us()});
     }
-    const size_t end = workload_.history.share_answers.size();
-    held_ = std::move(kept);
+    const size_t end = workload_.history.share_acknowledgements.size();
+    acquired_ = std::move(kept);
     if (partition.acknowledgement_batches.empty()) co_return true;
     ++epoch_;
-    const int64_t asked_us = Shard::current().now_us();
-    const auto reply = co_await leader_->call<protocol::ShareAcknowledgeResponse>(std::move(request));
-    if (!reply || reply->message.error_code != ErrorCode::none || reply->message.responses.size() != 1) co_return false;
-    note_alive(asked_us);
-    const bool is_stored = reply->message.responses.front().partitions.front().error_code == ErrorCode::none;
+    const int64_t requested_us = Shard::current().now_us();
+    const auto decoded = co_await leader_->call<protocol::ShareAcknowledgeResponse>(std::move(request));
+    if (!decoded || decoded->message.error_code != ErrorCode::none || decoded->message.responses.size() != 1)
+      co_return false;
+    confirm_locks(requested_us);
+    const bool is_stored = decoded->message.responses.front().partitions.front().error_code == ErrorCode::none;
     for (size_t at = first; at < end && is_stored; ++at)
-      workload_.history.share_answers[at].stored_us = Shard::current().now_us();
+      workload_.history.share_acknowledgements[at].stored_us = Shard::current().now_us();
     co_return is_stored;
   }
 
  private:
-  struct Held {
+  struct AcquiredRecord {
     int64_t offset = 0;
     std::optional<size_t> delivery;  // index into History::share_deliveries; null for an offset gap
-    int64_t asked_us = 0;
+    int64_t requested_us = 0;
   };
 
   // The leader served a request sent at this time, so no lock had been released by a disconnect before then.
-  void note_alive(int64_t sent_us) {
-    for (const Held& held : held_)
-      if (held.delivery)
-        workload_.history.share_deliveries[*held.delivery].held_until_us =
-            std::min(sent_us, held.asked_us + share_lock_ms * 1000);
+  void confirm_locks(int64_t sent_us) {
+    for (const AcquiredRecord& acquired : acquired_)
+      if (acquired.delivery)
+        workload_.history.share_deliveries[*acquired.delivery].held_until_us =
+            std::min(sent_us, acquired.requested_us + share_lock_ms * 1000);
   }
 
-  void take(const protocol::ShareFetchResponse::PartitionData& partition, int64_t asked_us) {
+  void record_deliveries(const protocol::ShareFetchResponse::PartitionData& partition, int64_t requested_us) {
     std::map<int64_t, Value> values;
     protocol::BatchCursor cursor(partition.records.bytes);
     while (true) {
@@ -137,17 +140,17 @@ class Session {
     }
     for (const auto& range : partition.acquired_records)
       for (int64_t offset = range.first_offset; offset <= range.last_offset; ++offset) {
-        Held& held = held_.emplace_back(offset, std::nullopt, asked_us);
+        AcquiredRecord& acquired = acquired_.emplace_back(offset, std::nullopt, requested_us);
         const auto value = values.find(offset);
         if (value == values.end()) continue;
-        held.delivery = workload_.history.share_deliveries.size();
+        acquired.delivery = workload_.history.share_deliveries.size();
         workload_.history.share_deliveries.push_back({.partition = partition_name(partition_),
                                                       .offset = offset,
                                                       .value = value->second,
                                                       .delivery_count = range.delivery_count,
                                                       .member = member_,
-                                                      .asked_us = asked_us,
-                                                      .got_us = Shard::current().now_us()});
+                                                      .requested_us = requested_us,
+                                                      .received_us = Shard::current().now_us()});
       }
   }
 
@@ -158,10 +161,10 @@ class Session {
   Random& random_;
   std::string member_;
   int32_t epoch_ = 0;
-  std::vector<Held> held_;
+  std::vector<AcquiredRecord> acquired_;
 };
 
-task<void> work_on_one(Cluster& cluster, Workload& workload, Random& random) {
+task<void> run_share_session(Cluster& cluster, Workload& workload, Random& random) {
   const auto topic = co_await cluster.topic(topic_name);
   if (!topic) co_return;
   const int partition = static_cast<int>(random.below(static_cast<uint64_t>(workload.partitions)));
@@ -173,7 +176,7 @@ task<void> work_on_one(Cluster& cluster, Workload& workload, Random& random) {
     if (!co_await session.fetch()) co_return;
     if (workload.draining && !session.holds_records()) co_return;
     if (!workload.draining && random.chance(0.2)) co_await runtime::sleep_ms(random.between(0, 2 * share_lock_ms));
-    if (!co_await session.answer()) co_return;
+    if (!co_await session.acknowledge()) co_return;
   }
 }
 
@@ -184,12 +187,12 @@ task<std::string> find_lag(Cluster& cluster, const Workload& workload) {
   auto& topic = group.topics.emplace().emplace_back();
   topic.topic_name = topic_name;
   for (int i = 0; i < workload.partitions; ++i) topic.partitions.push_back(i);
-  const auto reply = co_await cluster.call_coordinator<protocol::DescribeShareGroupOffsetsResponse>(
+  const auto decoded = co_await cluster.call_coordinator<protocol::DescribeShareGroupOffsetsResponse>(
       std::string(group_name), std::move(request),
       [](const auto& response) { return response.groups.empty() ? ErrorCode::none : response.groups[0].error_code; });
-  if (!reply) co_return reply.error().message;
-  for (const auto& answered : reply->message.groups.at(0).topics)
-    for (const auto& partition : answered.partitions)
+  if (!decoded) co_return decoded.error().message;
+  for (const auto& topic_response : decoded->message.groups.at(0).topics)
+    for (const auto& partition : topic_response.partitions)
       if (partition.error_code != ErrorCode::none || partition.lag != 0)
         co_return fmt::format("partition {} has lag {} at start offset {}, error {}", partition.partition_index,
                               partition.lag, partition.start_offset, static_cast<int>(partition.error_code));
@@ -207,20 +210,21 @@ task<bool> prepare_share_group(Cluster& cluster, const Workload& workload) {
   auto& topic = request.topics.emplace_back();
   topic.topic_name = topic_name;
   for (int i = 0; i < workload.partitions; ++i) topic.partitions.emplace_back().partition_index = i;
-  const auto reply = co_await cluster.call_coordinator<protocol::AlterShareGroupOffsetsResponse>(
+  const auto decoded = co_await cluster.call_coordinator<protocol::AlterShareGroupOffsetsResponse>(
       std::string(group_name), std::move(request), [](const auto& response) { return response.error_code; });
-  if (!reply || reply->message.error_code != ErrorCode::none || reply->message.responses.size() != 1) co_return false;
-  for (const auto& partition : reply->message.responses.front().partitions)
+  if (!decoded || decoded->message.error_code != ErrorCode::none || decoded->message.responses.size() != 1)
+    co_return false;
+  for (const auto& partition : decoded->message.responses.front().partitions)
     if (partition.error_code != ErrorCode::none) co_return false;
   co_return true;
 }
 
-task<void> work(runtime::Environment& environment, Workload& workload, uint64_t seed) {
+task<void> run_share_worker(runtime::Environment& environment, Workload& workload, uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
   while (!workload.stopping) {
     Cluster cluster(environment, cluster_options(workload));
-    co_await work_on_one(cluster, workload, random);
+    co_await run_share_session(cluster, workload, random);
     co_await cluster.close();
     co_await runtime::sleep_ms(random.between(10, 100));
   }
@@ -229,10 +233,10 @@ task<void> work(runtime::Environment& environment, Workload& workload, uint64_t 
 task<void> await_share_group(runtime::Environment& environment, const Workload& workload, std::string& problem) {
   while (!problem.empty()) {
     Cluster cluster(environment, cluster_options(workload));
-    std::string now = co_await find_lag(cluster, workload);
+    std::string current_problem = co_await find_lag(cluster, workload);
     co_await cluster.close();
-    if (!now.empty()) co_await runtime::sleep_ms(200);
-    problem = std::move(now);
+    if (!current_problem.empty()) co_await runtime::sleep_ms(200);
+    problem = std::move(current_problem);
   }
 }
 

@@ -32,7 +32,7 @@ struct Settings {
   uint64_t first = 0;
   uint64_t last = 199;
   int jobs = 2;
-  uint64_t again = 10;
+  uint64_t rerun_every = 10;
   int limit_seconds = 120;  // CPU time per seed, so that a busy machine causes no false failures
   bool until_failure = false;
   bool hashes = false;
@@ -50,27 +50,27 @@ struct Settings {
 Settings parse(int argc, char** argv) {
   Settings settings;
   for (int i = 1; i < argc; ++i) {
-    const std::string word = argv[i];
+    const std::string argument = argv[i];
     const std::map<std::string, bool*> flags{{"--cluster", &settings.cluster},
                                              {"--trace", &settings.trace},
                                              {"--hashes", &settings.hashes},
                                              {"--until-failure", &settings.until_failure}};
-    if (const auto flag = flags.find(word); flag != flags.end()) {
+    if (const auto flag = flags.find(argument); flag != flags.end()) {
       *flag->second = true;
       continue;
     }
     if (i + 1 == argc) usage();
     const std::string value = argv[++i];
-    if (word == "--seeds") {
+    if (argument == "--seeds") {
       const size_t dots = value.find("..");
       settings.first = dots == std::string::npos ? 0 : std::strtoull(value.c_str(), nullptr, 10);
       settings.last = dots == std::string::npos ? std::strtoull(value.c_str(), nullptr, 10) - 1
                                                 : std::strtoull(value.c_str() + dots + 2, nullptr, 10);
-    } else if (word == "--jobs") {
+    } else if (argument == "--jobs") {
       settings.jobs = std::max(1, std::atoi(value.c_str()));
-    } else if (word == "--again") {
-      settings.again = std::strtoull(value.c_str(), nullptr, 10);
-    } else if (word == "--limit-seconds") {
+    } else if (argument == "--again") {
+      settings.rerun_every = std::strtoull(value.c_str(), nullptr, 10);
+    } else if (argument == "--limit-seconds") {
       settings.limit_seconds = std::atoi(value.c_str());
     } else {
       usage();
@@ -87,7 +87,7 @@ void run_in_child(SeedOptions options, int out) {
       fmt::format("hash {:016x} events {} simulated_ms {} acknowledged {} read {} commits {} boots {} moves {}\n",
                   result.trace_hash, result.events, result.simulated_us / 1000, result.acknowledged, result.read,
                   result.commits, result.boots, result.moves);
-  for (const std::string& fault : result.faults) text += "fault " + fault + "\n";
+  for (const std::string& failure : result.failures) text += "fault " + failure + "\n";
   for (size_t done = 0; done < text.size();) {
     const ssize_t n = write(out, text.data() + done, text.size() - done);
     if (n <= 0) break;
@@ -99,7 +99,7 @@ struct Child {
   uint64_t seed;
   pid_t process;
   int pipe;
-  std::string said;
+  std::string output;
 };
 
 Child start(uint64_t seed, const Settings& settings) {
@@ -121,7 +121,7 @@ Child start(uint64_t seed, const Settings& settings) {
 
 struct ChildExit {
   std::string first_line;
-  std::vector<std::string> faults;
+  std::vector<std::string> failures;
 };
 
 ChildExit finish(Child& child, int limit_seconds) {
@@ -129,24 +129,24 @@ ChildExit finish(Child& child, int limit_seconds) {
   waitpid(child.process, &status, 0);
   close(child.pipe);
   ChildExit outcome;
-  std::string noise;
-  if (!child.said.empty() && child.said.back() != '\n') child.said += '\n';
-  for (size_t at = 0; at < child.said.size();) {
-    const size_t end = child.said.find('\n', at);
-    const std::string line = child.said.substr(at, end - at);
+  std::string other_output;
+  if (!child.output.empty() && child.output.back() != '\n') child.output += '\n';
+  for (size_t at = 0; at < child.output.size();) {
+    const size_t end = child.output.find('\n', at);
+    const std::string line = child.output.substr(at, end - at);
     if (line.starts_with("fault "))
-      outcome.faults.push_back(line.substr(6));
+      outcome.failures.push_back(line.substr(6));
     else if (line.starts_with("hash "))
       outcome.first_line = line;
-    else if (noise.size() < 600)
-      noise += "\n    " + line;
+    else if (other_output.size() < 600)
+      other_output += "\n    " + line;
     at = end + 1;
   }
   if (WIFSIGNALED(status))
-    outcome.faults.push_back(
-        WTERMSIG(status) == SIGPROF
-            ? fmt::format("not finished after {} s of CPU time", limit_seconds)
-            : fmt::format("terminated by signal {} ({}){}", WTERMSIG(status), strsignal(WTERMSIG(status)), noise));
+    outcome.failures.push_back(WTERMSIG(status) == SIGPROF
+                                   ? fmt::format("not finished after {} s of CPU time", limit_seconds)
+                                   : fmt::format("terminated by signal {} ({}){}", WTERMSIG(status),
+                                                 strsignal(WTERMSIG(status)), other_output));
   return outcome;
 }
 
@@ -155,7 +155,7 @@ int run_all(const Settings& settings) {
   std::vector<Child> running;
   std::map<uint64_t, std::string> first_lines;
   uint64_t next = settings.first;
-  std::vector<uint64_t> again;
+  std::vector<uint64_t> reruns;
   int passed = 0;
   int failed = 0;
   uint64_t acknowledged = 0;
@@ -163,9 +163,9 @@ int run_all(const Settings& settings) {
   uint64_t moves = 0;
   while (true) {
     while (static_cast<int>(running.size()) < settings.jobs) {
-      if (!again.empty()) {
-        running.push_back(start(again.back(), settings));
-        again.pop_back();
+      if (!reruns.empty()) {
+        running.push_back(start(reruns.back(), settings));
+        reruns.pop_back();
       } else if (next <= settings.last && (!settings.until_failure || failed == 0)) {
         running.push_back(start(next++, settings));
       } else {
@@ -173,47 +173,47 @@ int run_all(const Settings& settings) {
       }
     }
     if (running.empty()) break;
-    std::vector<pollfd> waits;
-    for (const Child& child : running) waits.push_back({child.pipe, POLLIN, 0});
-    poll(waits.data(), waits.size(), -1);
+    std::vector<pollfd> poll_fds;
+    for (const Child& child : running) poll_fds.push_back({child.pipe, POLLIN, 0});
+    poll(poll_fds.data(), poll_fds.size(), -1);
     for (size_t i = running.size(); i-- > 0;) {
-      if (waits[i].revents == 0) continue;
+      if (poll_fds[i].revents == 0) continue;
       char buffer[4096];
       const ssize_t n = read(running[i].pipe, buffer, sizeof buffer);
       if (n > 0) {
-        running[i].said.append(buffer, static_cast<size_t>(n));
+        running[i].output.append(buffer, static_cast<size_t>(n));
         continue;
       }
       Child child = std::move(running[i]);
       running.erase(running.begin() + static_cast<ptrdiff_t>(i));
       ChildExit outcome = finish(child, settings.limit_seconds);
       if (const auto first = first_lines.find(child.seed); first != first_lines.end()) {
-        if (outcome.faults.empty() && first->second == outcome.first_line) continue;
+        if (outcome.failures.empty() && first->second == outcome.first_line) continue;
         if (first->second != outcome.first_line)
-          outcome.faults.push_back("the same seed produced a different trace: " + first->second + ", then " +
-                                   outcome.first_line);
+          outcome.failures.push_back("the same seed produced a different trace: " + first->second + ", then " +
+                                     outcome.first_line);
       } else {
         first_lines[child.seed] = outcome.first_line;
-        unsigned long long boots = 0, acks = 0, reads = 0, commits = 0, moves_begun = 0, ms = 0, count = 0, hash = 0;
+        unsigned long long boots = 0, acks = 0, reads = 0, commits = 0, moves_started = 0, ms = 0, count = 0, hash = 0;
         if (std::sscanf(outcome.first_line.c_str(),
                         "hash %llx events %llu simulated_ms %llu acknowledged %llu read %llu commits %llu boots %llu "
                         "moves %llu",
-                        &hash, &count, &ms, &acks, &reads, &commits, &boots, &moves_begun) == 8) {
+                        &hash, &count, &ms, &acks, &reads, &commits, &boots, &moves_started) == 8) {
           acknowledged += acks;
           events += count;
-          moves += moves_begun;
+          moves += moves_started;
         }
         if (settings.hashes) fmt::print("{} {:016x}\n", child.seed, hash);
-        if (settings.again > 0 && child.seed % settings.again == 0 && outcome.faults.empty())
-          again.push_back(child.seed);
+        if (settings.rerun_every > 0 && child.seed % settings.rerun_every == 0 && outcome.failures.empty())
+          reruns.push_back(child.seed);
       }
-      if (outcome.faults.empty()) {
+      if (outcome.failures.empty()) {
         ++passed;
         continue;
       }
       ++failed;
       fmt::print("seed {}: {}\n", child.seed, outcome.first_line);
-      for (const std::string& fault : outcome.faults) fmt::print("  {}\n", fault);
+      for (const std::string& failure : outcome.failures) fmt::print("  {}\n", failure);
       fmt::print("  reproduce with: ./dev sim {0}--seeds {1}..{1} --trace\n", settings.cluster ? "--cluster " : "",
                  child.seed);
       std::fflush(stdout);
@@ -230,10 +230,10 @@ int simulate(int argc, char** argv) {
   const Settings settings = parse(argc, argv);
   if (!settings.trace) return run_all(settings);
   const SeedResult result = run_seed({.seed = settings.first, .cluster = settings.cluster, .trace = true});
-  for (const std::string& fault : result.faults) fmt::print("{}\n", fault);
+  for (const std::string& failure : result.failures) fmt::print("{}\n", failure);
   fmt::print("hash {:016x}, {} events, {} acknowledged, {} read, {} boots, {} faults\n", result.trace_hash,
-             result.events, result.acknowledged, result.read, result.boots, result.faults.size());
-  return result.faults.empty() ? 0 : 1;
+             result.events, result.acknowledged, result.read, result.boots, result.failures.size());
+  return result.failures.empty() ? 0 : 1;
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ class StreamsMembership {
 
   task<client_result<Change>> keep_alive() {
     const runtime::Shard& shard = runtime::Shard::current();
-    if (epoch_ > 0 && !says_owned_ && shard.now_us() < last_heartbeat_us_ + heartbeat_interval_ms_ * 1000)
+    if (epoch_ > 0 && !owned_changed_ && shard.now_us() < last_heartbeat_us_ + heartbeat_interval_ms_ * 1000)
       co_return Change::none;
     const int64_t sent_us = shard.now_us();
     MOLDAU_CO_TRY(const Response response, co_await send(next_heartbeat()));
@@ -47,14 +47,14 @@ class StreamsMembership {
     epoch_ = response.member_epoch;
     heartbeat_interval_ms_ = response.heartbeat_interval_ms;
     last_heartbeat_us_ = sent_us;
-    says_owned_ = false;
+    owned_changed_ = false;
     if (response.active_tasks)
       assigned_ = {partitions_in(*response.active_tasks), partitions_in(*response.standby_tasks)};
     co_return assigned_ == owned_ ? Change::none : Change::assigned;
   }
   void accept() {
     owned_ = assigned_;
-    says_owned_ = true;
+    owned_changed_ = true;
   }
   task<client_result<Response>> leave() {
     return send(heartbeat(options_.instance_id ? static_leave_epoch : leave_epoch));
@@ -113,10 +113,10 @@ class StreamsMembership {
     return request;
   }
   task<client_result<Response>> send(Request request) {
-    MOLDAU_CO_TRY(auto reply, co_await cluster_.call_coordinator<Response>(
-                                  options_.group_id, std::move(request),
-                                  [](const Response& response) { return response.error_code; }));
-    co_return std::move(reply.message);
+    MOLDAU_CO_TRY(auto decoded, co_await cluster_.call_coordinator<Response>(
+                                    options_.group_id, std::move(request),
+                                    [](const Response& response) { return response.error_code; }));
+    co_return std::move(decoded.message);
   }
 
   client::Cluster& cluster_;
@@ -125,7 +125,7 @@ class StreamsMembership {
   int32_t epoch_ = 0;  // 0 if not a member
   Tasks assigned_;
   Tasks owned_;
-  bool says_owned_ = false;  // triggers an immediate heartbeat
+  bool owned_changed_ = false;  // triggers an immediate heartbeat
   int64_t heartbeat_interval_ms_ = 0;
   int64_t last_heartbeat_us_ = 0;  // first send time of the last successful heartbeat
 };

@@ -14,27 +14,27 @@
 
 namespace moldau::sim {
 
-class UncleanEnds {
+class CrashPolicy {
  public:
   // `controllers` is empty for a standalone node.
-  explicit UncleanEnds(std::vector<Server*> controllers) : controllers_(std::move(controllers)) {}
+  explicit CrashPolicy(std::vector<Server*> controllers) : controllers_(std::move(controllers)) {}
 
   // Whether this running broker may crash now. If so, the caller must crash it. `loses_records` means that it will lose
   // some or all of its records.
   [[nodiscard]] bool permit(const Server& broker, bool loses_records);
   // Whether all brokers may lose power simultaneously while `victim` loses flushed records. If so, the caller must
   // crash them all.
-  [[nodiscard]] bool permit_all(const std::vector<Server*>& brokers, const Server& losing);
+  [[nodiscard]] bool permit_all(const std::vector<Server*>& brokers, const Server& victim);
 
  private:
-  struct End {
+  struct Crash {
     int64_t broker_epoch;  // epoch of the crashed process
     bool lost_records;
   };
-  void forget_recovered();
+  void remove_recovered();
 
   std::vector<Server*> controllers_;
-  std::map<int, End> ends_;  // the last crash of each broker that may not be back in sync yet
+  std::map<int, Crash> crashes_;  // the last crash of each broker that may not be back in sync yet
 };
 
 }  // namespace moldau::sim

@@ -11,7 +11,7 @@
 
 namespace moldau::sim {
 
-inline constexpr Value damaged_bit = Value{1} << 63;
+inline constexpr Value corrupt_bit = Value{1} << 63;
 
 // Returns a record value of `size` bytes, with a minimum of 8.
 inline Bytes bytes_of(Value value, size_t size) {
@@ -27,9 +27,9 @@ inline Bytes bytes_of(Value value, size_t size) {
 
 // Returns the number, with corrupt_bit set if the bytes do not match it. Producers never use numbers with that bit.
 inline Value value_of(const std::optional<Bytes>& bytes) {
-  if (!bytes || bytes->size() < 8) return damaged_bit;
+  if (!bytes || bytes->size() < 8) return corrupt_bit;
   const auto value = load_be<Value>(bytes->data());
-  return bytes_of(value, bytes->size()) == *bytes ? value : value | damaged_bit;
+  return bytes_of(value, bytes->size()) == *bytes ? value : value | corrupt_bit;
 }
 
 }  // namespace moldau::sim

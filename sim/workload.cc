@@ -46,8 +46,8 @@ client::ClusterOptions cluster_options(const Workload& workload) {
   return options;
 }
 
-void judge(Workload& workload, const char* what, const client::Error& error) {
-  bool is_surprise = error.kind == client::Error::Kind::malformed;
+void check_client_error(Workload& workload, const char* what, const client::Error& error) {
+  bool is_violation = error.kind == client::Error::Kind::malformed;
   switch (error.code) {
     case ErrorCode::unknown_server_error:
     case ErrorCode::invalid_record:
@@ -55,19 +55,19 @@ void judge(Workload& workload, const char* what, const client::Error& error) {
     case ErrorCode::invalid_producer_epoch:
     case ErrorCode::unknown_producer_id:
     case ErrorCode::invalid_request:
-      is_surprise = true;
+      is_violation = true;
       break;
     case ErrorCode::corrupt_message:
-      is_surprise = !workload.disks_are_damaged;
+      is_violation = !workload.has_disk_corruption;
       break;
     case ErrorCode::offset_out_of_range:
-      is_surprise = !workload.removes_records;
+      is_violation = !workload.removes_records;
       break;
     default:
       break;
   }
-  if (is_surprise)
-    workload.surprises.push_back(
+  if (is_violation)
+    workload.violations.push_back(
         fmt::format("{} got an unexpected error at {} us: {}", what, workload.world.now_us(), error.message));
 }
 
@@ -75,13 +75,13 @@ namespace {
 
 using Configs = std::vector<std::pair<std::string, std::string>>;
 
-task<bool> make_topic(Cluster& cluster, const Workload& workload, const char* name, Configs configs) {
-  const auto made =
+task<bool> ensure_topic(Cluster& cluster, const Workload& workload, const char* name, Configs configs) {
+  const auto created =
       co_await client::create_topic(cluster, {.name = name,
                                               .partitions = workload.partitions,
                                               .replication_factor = static_cast<int16_t>(workload.brokers.size()),
                                               .configs = std::move(configs)});
-  co_return made.has_value() || made.error().code == ErrorCode::topic_already_exists;
+  co_return created.has_value() || created.error().code == ErrorCode::topic_already_exists;
 }
 
 // Downgrades transaction.version to 0, the Kafka 3 transaction protocol.
@@ -92,8 +92,8 @@ task<bool> use_old_transactions(Cluster& cluster) {
   update.feature = "transaction.version";
   update.max_version_level = 0;
   update.upgrade_type = safe_downgrade;
-  const auto reply = co_await cluster.call_any<protocol::UpdateFeaturesResponse>(std::move(request));
-  co_return reply && reply->message.error_code == ErrorCode::none;
+  const auto response = co_await cluster.call_any<protocol::UpdateFeaturesResponse>(std::move(request));
+  co_return response && response->message.error_code == ErrorCode::none;
 }
 
 }  // namespace
@@ -111,14 +111,14 @@ task<void> prepare_cluster(runtime::Environment& environment, Workload& workload
     workload.topic_exists =
         (!workload.has_old_transactions || co_await use_old_transactions(cluster)) &&
         (!workload.has_derived_topic ||
-         co_await make_topic(cluster, workload, derived_topic_name,
-                             {{"message.timestamp.after.max.ms", "9223372036854775807"}})) &&
+         co_await ensure_topic(cluster, workload, derived_topic_name,
+                               {{"message.timestamp.after.max.ms", "9223372036854775807"}})) &&
         (!workload.has_delayed_topic ||
-         (co_await make_topic(cluster, workload, target_topic_name, {{"segment.ms", "1000"}}) &&
-          co_await make_topic(
+         (co_await ensure_topic(cluster, workload, target_topic_name, {{"segment.ms", "1000"}}) &&
+          co_await ensure_topic(
               cluster, workload, delayed_topic_name,
               {{"moldau.schedule.target", target_topic_name}, {"segment.ms", "1000"}, {"retention.ms", "2000"}}))) &&
-        co_await make_topic(cluster, workload, topic_name, workload.topic_configs) &&
+        co_await ensure_topic(cluster, workload, topic_name, workload.topic_configs) &&
         (!workload.history.has_share_group || co_await prepare_share_group(cluster, workload));
     co_await cluster.close();
     co_await runtime::sleep_ms(200);

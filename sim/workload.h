@@ -34,7 +34,7 @@ inline constexpr const char* target_topic_name = "due";
 struct DelayedRecord {
   int64_t due_ms = 0;
   std::optional<int64_t> acknowledged_ms;
-  bool has_come = false;
+  bool is_delivered = false;
 };
 
 struct Workload {
@@ -47,8 +47,8 @@ struct Workload {
   bool wraps_sequences = false;       // producers start with sequence numbers just below the maximum
   client::Isolation isolation = client::Isolation::read_uncommitted;
   bool has_delayed_topic = false;
-  bool removes_records = false;    // retention is on
-  bool disks_are_damaged = false;  // readers may get CORRUPT_MESSAGE until the records are repaired
+  bool removes_records = false;      // retention is on
+  bool has_disk_corruption = false;  // readers may get CORRUPT_MESSAGE until the records are repaired
 
   [[nodiscard]] bool is_cluster() const { return brokers.size() > 1; }
   // The total number of broker starts so far.
@@ -56,9 +56,9 @@ struct Workload {
 
   History history;
   bool topic_exists = false;
-  bool producers_stop = false;  // after their current operation
-  bool draining = false;        // the producers have stopped; consumers commit their last positions
-  bool stopping = false;        // the consumers stop as well
+  bool producers_stopping = false;  // after their current operation
+  bool draining = false;            // the producers have stopped; consumers commit their last positions
+  bool stopping = false;            // the consumers stop as well
   Value next_value = 1;
   int next_process = 0;
   size_t moves = 0;                                                           // replica moves started
@@ -67,7 +67,7 @@ struct Workload {
   std::set<std::pair<int64_t, int64_t>> delivered;  // due times, and offsets in the schedule topic
   int64_t next_delayed_offset = 0;                  // the delayed-record consumer's position
   // Violations detected by clients, such as a rejected sequence number. Each one fails the seed.
-  std::vector<std::string> surprises;
+  std::vector<std::string> violations;
 
   // The final content of all partitions, offsets of all groups, and so on.
   struct State {
@@ -92,7 +92,7 @@ struct Workload {
 [[nodiscard]] std::optional<Bytes> key_for(Workload& workload, Value value);
 [[nodiscard]] client::ClusterOptions cluster_options(const Workload& workload);
 // Adds `error` to `violations` if a correct client must never receive it.
-void judge(Workload& workload, const char* what, const client::Error& error);
+void check_client_error(Workload& workload, const char* what, const client::Error& error);
 
 // The main functions of the client processes.
 runtime::task<void> prepare_cluster(runtime::Environment& environment, Workload& workload);
@@ -113,7 +113,7 @@ runtime::task<void> join_streams_group(runtime::Environment& environment, Worklo
                                        std::string instance_id, uint64_t seed);
 // Setup and workers for the share group, if there is one.
 [[nodiscard]] runtime::task<bool> prepare_share_group(client::Cluster& cluster, const Workload& workload);
-runtime::task<void> work(runtime::Environment& environment, Workload& workload, uint64_t seed);
+runtime::task<void> run_share_worker(runtime::Environment& environment, Workload& workload, uint64_t seed);
 // Waits until the share group has no lag. For `problem`, see compare_replicas().
 runtime::task<void> await_share_group(runtime::Environment& environment, const Workload& workload,
                                       std::string& problem);
@@ -121,7 +121,7 @@ runtime::task<void> await_share_group(runtime::Environment& environment, const W
 runtime::task<void> write_delayed(runtime::Environment& environment, Workload& workload, uint64_t seed);
 runtime::task<void> read_delayed(runtime::Environment& environment, Workload& workload);
 // Describes an acknowledged delayed record that has not been delivered. Returns an empty string if there is none.
-[[nodiscard]] std::string find_late(const Workload& workload);
+[[nodiscard]] std::string find_undelivered(const Workload& workload);
 // Moves a random partition every `every_ms` on average.
 runtime::task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t every_ms,
                                     uint64_t seed);

@@ -14,15 +14,15 @@ namespace {
 // Runs one transaction. Returns false if the writer must be reinitialized.
 task<bool> write_transaction(RecordedTransactions& transactions, Workload& workload, Random& random) {
   transactions.begin();
-  bool is_fine = true;
+  bool is_ok = true;
   const auto count = random.between(0, 8);
-  for (int64_t i = 0; i < count && is_fine; ++i) {
+  for (int64_t i = 0; i < count && is_ok; ++i) {
     const auto partition = static_cast<int>(random.below(static_cast<uint64_t>(workload.partitions)));
-    is_fine = co_await transactions.send(topic_partition(partition), random.below(200));
+    is_ok = co_await transactions.send(topic_partition(partition), random.below(200));
     if (random.chance(0.2)) co_await runtime::sleep_ms(random.between(0, 50));
   }
   if (random.chance(0.03)) co_await runtime::sleep_ms(transactions.timeout_ms() * 2);
-  co_return co_await transactions.end(is_fine && random.chance(0.8));
+  co_return co_await transactions.end(is_ok && random.chance(0.8));
 }
 
 }  // namespace
@@ -31,26 +31,26 @@ task<void> write_transactions(runtime::Environment& environment, Workload& workl
                               uint64_t seed) {
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
-  while (!workload.producers_stop) {
+  while (!workload.producers_stopping) {
     Cluster cluster(environment, cluster_options(workload));
     RecordedTransactions transactions(cluster, workload, transactional_id, random);
-    bool goes_on = co_await transactions.init();
-    while (goes_on && !workload.producers_stop) {
-      goes_on = co_await write_transaction(transactions, workload, random);
+    bool is_ok = co_await transactions.init();
+    while (is_ok && !workload.producers_stopping) {
+      is_ok = co_await write_transaction(transactions, workload, random);
       co_await runtime::sleep_ms(random.between(0, 100));
     }
     co_await transactions.close();
     co_await cluster.close();
-    if (!workload.producers_stop) co_await runtime::sleep_ms(random.between(50, 2000));
+    if (!workload.producers_stopping) co_await runtime::sleep_ms(random.between(50, 2000));
   }
 }
 
 static task<std::string> find_open_transaction(Cluster& cluster) {
   const auto listed = co_await client::list_transactions(cluster);
   if (!listed) co_return listed.error().message;
-  for (const client::ListedTransaction& one : *listed)
-    if (one.state == "Ongoing" || one.state.starts_with("Prepare"))
-      co_return fmt::format("transactional id {} is in state {}", one.id, one.state);
+  for (const client::ListedTransaction& transaction : *listed)
+    if (transaction.state == "Ongoing" || transaction.state.starts_with("Prepare"))
+      co_return fmt::format("transactional id {} is in state {}", transaction.id, transaction.state);
   const auto open = co_await client::open_transactions(cluster);
   if (!open) co_return open.error().message;
   if (open->empty()) co_return "";
@@ -62,10 +62,10 @@ static task<std::string> find_open_transaction(Cluster& cluster) {
 task<void> await_transactions(runtime::Environment& environment, const Workload& workload, std::string& problem) {
   while (!problem.empty()) {
     Cluster cluster(environment, cluster_options(workload));
-    std::string now = co_await find_open_transaction(cluster);
+    std::string current_problem = co_await find_open_transaction(cluster);
     co_await cluster.close();
-    if (!now.empty()) co_await runtime::sleep_ms(200);
-    problem = std::move(now);  // the waiting scenario resumes immediately if this is empty
+    if (!current_problem.empty()) co_await runtime::sleep_ms(200);
+    problem = std::move(current_problem);  // the waiting scenario resumes immediately if this is empty
   }
 }
 

@@ -89,7 +89,7 @@ class Code:
     def get_effective_config(self):
         """Returns the functions that receive the EffectiveConfig, and those to which they pass settings."""
         found = [d for d in self.node if "EffectiveConfig" in d.head or re.search(r"\b(effective_config|dynamic_rate)\(", d.text)]
-        take_settings = [d for d in self.node if re.search(r"(ConfigMap|Settings|Settings::Map)&? (?!file\b)\w+[,)]", d.head)]
+        take_settings = [d for d in self.node if re.search(r"(ConfigMap|Settings|Settings::Map)&? (?!static_config\b)\w+[,)]", d.head)]
         for caller in found:
             found += [d for d in take_settings if d not in found and re.search(rf"\b{d.name}\(", caller.text)]
         return found

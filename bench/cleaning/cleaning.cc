@@ -32,7 +32,7 @@ storage::LogOptions options_of(Environment& environment, storage::OpenFiles& ope
   options.directory = directory;
   options.topic = "t";
   options.config.is_compacted = true;
-  options.config.is_deleted = false;
+  options.config.has_delete_policy = false;
   options.config.segment_bytes = 100U << 20;
   options.config.file_delete_delay_ms = 0;
   options.had_clean_shutdown = true;
@@ -40,7 +40,7 @@ storage::LogOptions options_of(Environment& environment, storage::OpenFiles& ope
 }
 
 // Returns JSON-like text that compresses to about a third of its size.
-std::string value_of(std::mt19937_64& random) {
+std::string random_value(std::mt19937_64& random) {
   std::string value;
   while (value.size() < value_bytes)
     value += fmt::format("{{\"id\":{},\"name\":\"user-{}\",\"state\":\"active\"}},", random() % 100'000'000,
@@ -49,7 +49,8 @@ std::string value_of(std::mt19937_64& random) {
   return value;
 }
 
-task<void> make(Environment& environment, std::string directory, protocol::Codec codec, int64_t records, int64_t keys) {
+task<void> create_log(Environment& environment, std::string directory, protocol::Codec codec, int64_t records,
+                      int64_t keys) {
   storage::OpenFiles open_files(environment.files(), 64);
   auto opened = co_await storage::Log::open(options_of(environment, open_files, directory));
   MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().message.c_str());
@@ -59,7 +60,7 @@ task<void> make(Environment& environment, std::string directory, protocol::Codec
     protocol::BatchBuilder builder({.codec = codec});
     for (int i = 0; i < records_in_batch; ++i) {
       const std::string key = fmt::format("key-{:012}", random() % static_cast<uint64_t>(keys));
-      builder.append(environment.wall_clock_ms(), as_bytes(key), as_bytes(value_of(random)));
+      builder.append(environment.wall_clock_ms(), as_bytes(key), as_bytes(random_value(random)));
     }
     Bytes batch = builder.finish();
     storage::LeaderAppend append;
@@ -90,13 +91,13 @@ task<void> clean(Environment& environment, std::string directory) {
   log.update_high_watermark(log.log_end_offset());
   const uint64_t before_bytes = log.size_bytes();
   const double before = cpu_seconds();
-  const auto began = std::chrono::steady_clock::now();
+  const auto start = std::chrono::steady_clock::now();
   const auto found = co_await storage::measure_cleanable(log, std::nullopt, environment.wall_clock_ms());
   MOLDAU_ASSERT_MSG(found.has_value(), found ? "" : found.error().message.c_str());
-  const auto outcome = co_await storage::clean_log(log, found->range, storage::CleaningTerms());
+  const auto outcome = co_await storage::clean_log(log, found->range, storage::CleaningOptions());
   MOLDAU_ASSERT_MSG(outcome.has_value(), outcome ? "" : outcome.error().message.c_str());
   const double cpu = cpu_seconds() - before;
-  const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - began;
+  const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - start;
   std::printf(
       "{\"bytes\": %llu, \"left_bytes\": %llu, \"left_records\": %llu, \"cpu_seconds\": %.3f, \"wall_seconds\": "
       "%.3f}\n",
@@ -111,17 +112,17 @@ task<void> clean(Environment& environment, std::string directory) {
 
 int main(int argc, char** argv) {
   using namespace moldau;
-  const std::vector<std::string> words(argv + 1, argv + argc);
-  const bool makes = words.size() == 5 && words[0] == "make";
-  if (!makes && !(words.size() == 2 && words[0] == "clean")) {
+  const std::vector<std::string> args(argv + 1, argv + argc);
+  const bool is_make = args.size() == 5 && args[0] == "make";
+  if (!is_make && !(args.size() == 2 && args[0] == "clean")) {
     std::fputs("usage: moldau_cleaning make DIRECTORY CODEC RECORDS KEYS | clean DIRECTORY\n", stderr);
     return 2;
   }
   const auto environment = runtime::make_real_environment({});
   environment->run([&] {
-    return makes ? bench::make(*environment, words[1], protocol::parse_codec(words[2]).value(), std::stoll(words[3]),
-                               std::stoll(words[4]))
-                 : bench::clean(*environment, words[1]);
+    return is_make ? bench::create_log(*environment, args[1], protocol::parse_codec(args[2]).value(),
+                                       std::stoll(args[3]), std::stoll(args[4]))
+                   : bench::clean(*environment, args[1]);
   });
   return 0;
 }

@@ -46,7 +46,7 @@ struct Run {
   std::string group;
   std::string topic = settings.text("topic", "bench");
   int64_t members = settings.number("members", 1);
-  int64_t records_max = settings.number("records", 1'000'000);
+  int64_t max_records = settings.number("records", 1'000'000);
   bool acknowledges_each = settings.number("each", 0) != 0;
 
   int64_t joined = 0;
@@ -56,7 +56,7 @@ struct Run {
   int64_t records = 0;  // accepted
   int64_t fetches = 0;
 
-  [[nodiscard]] bool is_over() const { return Shard::current().now_us() >= end_us || records >= records_max; }
+  [[nodiscard]] bool is_done() const { return Shard::current().now_us() >= end_us || records >= max_records; }
 };
 
 struct Range {
@@ -78,7 +78,7 @@ class Member {
     heartbeat_.member_id = id_;
     heartbeat_.subscribed_topic_names = {run_.topic};
     while (true) {
-      const auto response = co_await session_.ask<ShareGroupHeartbeatResponse>(heartbeat_, heartbeat_version);
+      const auto response = co_await session_.call<ShareGroupHeartbeatResponse>(heartbeat_, heartbeat_version);
       if (response.error_code == ErrorCode::none) {
         heartbeat_.member_epoch = response.member_epoch;
         heartbeat_.subscribed_topic_names.reset();
@@ -91,7 +91,7 @@ class Member {
       } else if (response.error_code != ErrorCode::coordinator_not_available &&
                  response.error_code != ErrorCode::not_coordinator &&
                  response.error_code != ErrorCode::coordinator_load_in_progress) {
-        must(response.error_code, "ShareGroupHeartbeat");
+        check_ok(response.error_code, "ShareGroupHeartbeat");
       }
       co_await sleep_until(Shard::current().now_us() + 100'000);
     }
@@ -99,18 +99,18 @@ class Member {
 
   task<void> leave() {
     heartbeat_.member_epoch = -1;
-    co_await session_.ask<ShareGroupHeartbeatResponse>(heartbeat_, heartbeat_version);
+    co_await session_.call<ShareGroupHeartbeatResponse>(heartbeat_, heartbeat_version);
   }
 
   task<void> work() {
-    while (!run_.is_over()) {
-      const std::vector<Range> got = co_await fetch();
+    while (!run_.is_done()) {
+      const std::vector<Range> acquired = co_await fetch();
       if (run_.acknowledges_each) {
-        for (const Range& range : got)
-          for (int64_t offset = range.first; offset <= range.last && !run_.is_over(); ++offset)
+        for (const Range& range : acquired)
+          for (int64_t offset = range.first; offset <= range.last && !run_.is_done(); ++offset)
             co_await acknowledge({range.partition, offset, offset});
       } else {
-        to_accept_ = got;
+        to_accept_ = acquired;
       }
     }
   }
@@ -138,19 +138,19 @@ class Member {
     }
     if (topic.partitions.empty()) request.topics.clear();
     ++next_epoch_;
-    const auto response = co_await session_.ask<ShareFetchResponse>(request, share_version);
-    must(response.error_code, "ShareFetch");
+    const auto response = co_await session_.call<ShareFetchResponse>(request, share_version);
+    check_ok(response.error_code, "ShareFetch");
     ++run_.fetches;
     for (const Range& range : std::exchange(to_accept_, {})) run_.records += range.records();
-    std::vector<Range> got;
-    for (const auto& of_topic : response.responses)
-      for (const auto& partition : of_topic.partitions) {
-        must(partition.error_code, "ShareFetch for a partition");
-        must(partition.acknowledge_error_code, "acknowledgment in ShareFetch");
-        for (const auto& each : partition.acquired_records)
-          got.push_back({partition.partition_index, each.first_offset, each.last_offset});
+    std::vector<Range> acquired;
+    for (const auto& topic_response : response.responses)
+      for (const auto& partition : topic_response.partitions) {
+        check_ok(partition.error_code, "ShareFetch for a partition");
+        check_ok(partition.acknowledge_error_code, "acknowledgment in ShareFetch");
+        for (const auto& batch : partition.acquired_records)
+          acquired.push_back({partition.partition_index, batch.first_offset, batch.last_offset});
       }
-    co_return got;
+    co_return acquired;
   }
 
   task<void> acknowledge(Range range) {
@@ -163,11 +163,11 @@ class Member {
     auto& partition = topic.partitions.emplace_back();
     partition.partition_index = range.partition;
     partition.acknowledgement_batches.push_back({range.first, range.last, {accept}});
-    const auto response = co_await session_.ask<ShareAcknowledgeResponse>(request, share_version);
-    must(response.error_code, "ShareAcknowledge");
-    for (const auto& of_topic : response.responses)
-      for (const auto& of_partition : of_topic.partitions)
-        must(of_partition.error_code, "ShareAcknowledge for a partition");
+    const auto response = co_await session_.call<ShareAcknowledgeResponse>(request, share_version);
+    check_ok(response.error_code, "ShareAcknowledge");
+    for (const auto& topic_response : response.responses)
+      for (const auto& partition_response : topic_response.partitions)
+        check_ok(partition_response.error_code, "ShareAcknowledge for a partition");
     run_.records += range.records();
   }
 
@@ -181,7 +181,7 @@ class Member {
   std::vector<Range> to_accept_;
 };
 
-task<void> be_member(Run& run, std::string id) {
+task<void> run_member(Run& run, std::string id) {
   Member member(run, Session(co_await connect(run.environment, run.settings.text("server", "127.0.0.1:9092"))),
                 std::move(id));
   co_await member.join();
@@ -200,10 +200,10 @@ task<void> be_member(Run& run, std::string id) {
 task<void> run_group(Run& run) {
   std::random_device random;
   runtime::Scope scope;
-  for (int64_t i = 0; i < run.members; ++i) scope.spawn(be_member(run, Uuid{random(), i + 1}.to_string()));
+  for (int64_t i = 0; i < run.members; ++i) scope.spawn(run_member(run, Uuid{random(), i + 1}.to_string()));
   co_await scope.join();
-  const double took = static_cast<double>(Shard::current().now_us() - run.started_us) / 1e6;
-  fmt::print("{{\"seconds\": {:.3f}, \"records\": {}, \"fetches\": {}}}\n", took, run.records, run.fetches);
+  const double elapsed_s = static_cast<double>(Shard::current().now_us() - run.started_us) / 1e6;
+  fmt::print("{{\"seconds\": {:.3f}, \"records\": {}, \"fetches\": {}}}\n", elapsed_s, run.records, run.fetches);
 }
 
 }  // namespace

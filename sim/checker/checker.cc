@@ -28,15 +28,15 @@ std::string_view name_of(Anomaly anomaly) {
       return "reordered send";
     case Anomaly::real_time_order:
       return "real-time order violation";
-    case Anomaly::watermark_regress:
+    case Anomaly::watermark_regression:
       return "watermark regression";
-    case Anomaly::commit_passes_processing:
+    case Anomaly::commit_ahead_of_processing:
       return "commit ahead of processing";
     case Anomaly::stale_commit:
       return "stale commit";
     case Anomaly::committed_lost:
       return "committed offset lost";
-    case Anomaly::committed_invented:
+    case Anomaly::committed_phantom:
       return "phantom committed offset";
     case Anomaly::committed_aborted:
       return "aborted offset commit visible";
@@ -48,7 +48,7 @@ std::string_view name_of(Anomaly anomaly) {
       return "wrong timestamp lookup";
     case Anomaly::removed_too_early:
       return "removed too early";
-    case Anomaly::unstable_without_cause:
+    case Anomaly::invalid_last_stable_offset:
       return "invalid last stable offset";
     case Anomaly::torn_transaction:
       return "torn transaction";
@@ -60,9 +60,9 @@ std::string_view name_of(Anomaly anomaly) {
       return "delivered again";
     case Anomaly::locked_twice:
       return "locked twice";
-    case Anomaly::never_done:
+    case Anomaly::never_acknowledged:
       return "never acknowledged";
-    case Anomaly::overtaken:
+    case Anomaly::key_order_violation:
       return "key order violation";
   }
   return "?";

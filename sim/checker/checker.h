@@ -25,24 +25,24 @@ enum class Anomaly : uint8_t {
   backwards_between_polls,
   reordered_send,   // a process's later value has a lower offset than its earlier one
   real_time_order,  // an operation started after another had ended, but got a lower offset
-  watermark_regress,
-  commit_passes_processing,
-  stale_commit,            // a commit of an old generation succeeded after a newer generation had started
-  committed_lost,          // a coordinator returned an older offset than one that it had acknowledged
-  committed_invented,      // a coordinator returned an offset that was never committed
-  committed_aborted,       // a coordinator returned an offset whose commit, or its transaction, had failed
-  committed_unread,        // a group's committed offset passed a value that none of its consumers had read
-  owned_twice,             // two members had the same partition at the same time
-  wrong_lookup,            // a timestamp lookup did not return the first record at or after that time
-  removed_too_early,       // the log start offset passed values that retention should have kept
-  unstable_without_cause,  // the LSO lags the high watermark without transactions, or exceeds it
-  torn_transaction,        // only part of an operation took effect
-  processed_twice,         // a group derived two values from the same input
-  never_processed,         // a group's committed offset passed a value that it never processed
-  delivered_again,         // a share group received a record that was already accepted or rejected
-  locked_twice,            // two members of a share group had a lock on the same record
-  never_done,              // a share group passed a record that no member had accepted or rejected
-  overtaken,               // a record was delivered before an earlier one with its key was completed
+  watermark_regression,
+  commit_ahead_of_processing,
+  stale_commit,                // a commit of an old generation succeeded after a newer generation had started
+  committed_lost,              // a coordinator returned an older offset than one that it had acknowledged
+  committed_phantom,           // a coordinator returned an offset that was never committed
+  committed_aborted,           // a coordinator returned an offset whose commit, or its transaction, had failed
+  committed_unread,            // a group's committed offset passed a value that none of its consumers had read
+  owned_twice,                 // two members had the same partition at the same time
+  wrong_lookup,                // a timestamp lookup did not return the first record at or after that time
+  removed_too_early,           // the log start offset passed values that retention should have kept
+  invalid_last_stable_offset,  // the LSO lags the high watermark without transactions, or exceeds it
+  torn_transaction,            // only part of an operation took effect
+  processed_twice,             // a group derived two values from the same input
+  never_processed,             // a group's committed offset passed a value that it never processed
+  delivered_again,             // a share group received a record that was already accepted or rejected
+  locked_twice,                // two members of a share group had a lock on the same record
+  never_acknowledged,          // a share group passed a record that no member had accepted or rejected
+  key_order_violation,         // a record was delivered before an earlier one with its key was completed
 };
 
 [[nodiscard]] std::string_view name_of(Anomaly anomaly);

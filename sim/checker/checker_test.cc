@@ -29,7 +29,7 @@ History::FinalRead final_read(std::vector<std::pair<int64_t, Value>> reads, int6
   return read;
 }
 // A valid history of two producers and a consumer. Offset 2 belongs to a transaction marker.
-History good() {
+History valid_history() {
   return {.operations = {send(1, 10, 20, 101, 0), send(2, 15, 30, 201, 1), send(1, 40, 50, 102, 3),
                          send(2, 40, 60, 202, {}, Outcome::info), send(1, 70, 80, 103, {}, Outcome::fail),
                          poll(3, 25, 35, {{0, 101}, {1, 201}}), poll(3, 65, 75, {{3, 102}, {4, 202}})},
@@ -47,12 +47,12 @@ bool has(const History& history, Anomaly anomaly) {
 }
 
 TEST(Checker, accepts_a_valid_history) {
-  EXPECT_TRUE(check(good()).empty());
+  EXPECT_TRUE(check(valid_history()).empty());
   EXPECT_TRUE(check({}).empty());
 }
 
 TEST(Checker, finds_a_lost_acknowledged_value) {
-  History history = good();
+  History history = valid_history();
   history.final_reads[0].read.erase(history.final_reads[0].read.begin() + 1);
   EXPECT_TRUE(has(history, Anomaly::lost_write));
   history.final_reads[0] = final_read({{0, 101}, {1, 201}, {4, 202}});  // offset 3 was never read by a consumer
@@ -60,7 +60,7 @@ TEST(Checker, finds_a_lost_acknowledged_value) {
 }
 
 TEST(Checker, finds_a_lost_value_of_unknown_outcome_if_it_was_read) {
-  History history = good();
+  History history = valid_history();
   history.final_reads[0].read.pop_back();
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::lost_write}));
   history.operations.pop_back();  // without a reader, it may never have been written
@@ -68,7 +68,7 @@ TEST(Checker, finds_a_lost_value_of_unknown_outcome_if_it_was_read) {
 }
 
 TEST(Checker, accepts_that_retention_removes_values) {
-  History history = good();
+  History history = valid_history();
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);
   EXPECT_TRUE(check(history).empty());
   history.final_reads[0].log_start_offset = 1;
@@ -76,14 +76,14 @@ TEST(Checker, accepts_that_retention_removes_values) {
 }
 
 TEST(Checker, finds_a_value_at_two_offsets) {
-  History history = good();
+  History history = valid_history();
   history.final_reads[0].read.push_back({p, 5, 101});
   EXPECT_TRUE(has(history, Anomaly::duplicate));
 }
 
 TEST(Checker, accepts_duplicate_only_if_original_precedes_a_full_truncation) {
   for (const int64_t replicated_from : {0, 3, 6}) {
-    History history = good();
+    History history = valid_history();
     history.final_reads[0].read.push_back({p, 5, 101});
     history.replicated_from[p] = {replicated_from};
     EXPECT_EQ(has(history, Anomaly::duplicate), replicated_from != 3) << replicated_from;
@@ -91,51 +91,51 @@ TEST(Checker, accepts_duplicate_only_if_original_precedes_a_full_truncation) {
 }
 
 TEST(Checker, finds_two_values_at_one_offset) {
-  History history = good();
+  History history = valid_history();
   history.operations.push_back(poll(4, 90, 95, {{1, 999}}));
   EXPECT_TRUE(has(history, Anomaly::inconsistent_offset));
 }
 
 TEST(Checker, finds_an_acknowledged_offset_that_holds_another_value) {
-  History history = good();
+  History history = valid_history();
   history.operations.push_back(send(5, 90, 95, 501, 3));
   EXPECT_TRUE(has(history, Anomaly::inconsistent_offset));
 }
 
 TEST(Checker, finds_a_failed_value_that_was_read) {
-  History history = good();
+  History history = valid_history();
   history.operations.push_back(poll(4, 90, 95, {{5, 103}}));
   EXPECT_TRUE(has(history, Anomaly::aborted_read));
 }
 
 TEST(Checker, finds_an_operation_that_reads_its_own_value) {
-  History history = good();
+  History history = valid_history();
   history.operations[6].sent.push_back({p, 102, 3});
   EXPECT_TRUE(has(history, Anomaly::own_read));
 }
 
 TEST(Checker, finds_skips_and_rewinds_within_and_between_polls) {
-  History history = good();
+  History history = valid_history();
   history.operations[5].read.pop_back();  // reads 0, then 3: skips 1
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::skipped_between_polls}));
   history.operations[6].repositioned.insert(p);
   EXPECT_TRUE(check(history).empty());
 
-  history = good();
+  history = valid_history();
   history.operations.push_back(poll(4, 90, 95, {{0, 101}, {3, 102}}));
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::skipped_in_poll}));
 
-  history = good();
+  history = valid_history();
   history.operations.push_back(poll(4, 90, 95, {{1, 201}, {0, 101}}));
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::backwards_in_poll}));
 
-  history = good();
+  history = valid_history();
   history.operations.push_back(poll(3, 90, 95, {{4, 202}}));
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::backwards_between_polls}));
 }
 
 TEST(Checker, finds_reordered_values_of_a_process_even_if_only_a_reader_saw_the_offset) {
-  History history = good();
+  History history = valid_history();
   history.operations[2].sent[0].offset.reset();
   history.operations[2].outcome = Outcome::info;
   std::swap(history.operations[0].sent[0].value, history.operations[2].sent[0].value);
@@ -144,7 +144,7 @@ TEST(Checker, finds_reordered_values_of_a_process_even_if_only_a_reader_saw_the_
 }
 
 TEST(Checker, finds_real_time_order_violations) {
-  History history = good();
+  History history = valid_history();
   history.operations[1] = send(7, 51, 55, 201, 1);  // starts after 102 got offset 3
   history.operations[5] = poll(3, 25, 35, {{0, 101}});
   history.operations[6].repositioned.insert(p);
@@ -155,20 +155,20 @@ TEST(Checker, finds_decreasing_watermarks_unless_the_requests_overlap) {
   History history{.watermarks = {{p, 10, 20, 5, 5}, {p, 15, 30, 4, 4}, {p, 40, 50, 6, 6}}};
   EXPECT_TRUE(check(history).empty());
   history.watermarks.push_back({p, 60, 70, 5, 5});
-  EXPECT_EQ(kinds(history), (std::vector{Anomaly::watermark_regress, Anomaly::watermark_regress}));
+  EXPECT_EQ(kinds(history), (std::vector{Anomaly::watermark_regression, Anomaly::watermark_regression}));
   history.watermarks.back() = {p, 60, 70, 6, 5};
-  EXPECT_EQ(kinds(history), (std::vector{Anomaly::unstable_without_cause, Anomaly::watermark_regress}));
+  EXPECT_EQ(kinds(history), (std::vector{Anomaly::invalid_last_stable_offset, Anomaly::watermark_regression}));
 }
 
 TEST(Checker, accepts_lower_watermark_from_new_leader) {
   History history{.watermarks = {{p, 10, 20, 5, 5, 1}, {p, 30, 40, 4, 4, 2}}};
   EXPECT_TRUE(check(history).empty());
   history.watermarks.push_back({p, 50, 60, 4, 4, 1});
-  EXPECT_TRUE(has(history, Anomaly::watermark_regress));
+  EXPECT_TRUE(has(history, Anomaly::watermark_regression));
 }
 
 TEST(Checker, finds_a_last_stable_offset_that_lags_without_transactions) {
-  EXPECT_EQ(kinds({.watermarks = {{p, 10, 20, 5, 4}}}), (std::vector{Anomaly::unstable_without_cause}));
+  EXPECT_EQ(kinds({.watermarks = {{p, 10, 20, 5, 4}}}), (std::vector{Anomaly::invalid_last_stable_offset}));
 }
 
 Commit commit(int64_t from_us, int64_t to_us, int generation, int64_t offset, Outcome outcome = Outcome::ok) {
@@ -181,25 +181,29 @@ Commit commit(int64_t from_us, int64_t to_us, int generation, int64_t offset, Ou
           .offset = offset,
           .processed = offset};
 }
-CommittedOffset told(int64_t at_us, int64_t offset) {
+CommittedOffset fetched_offset(int64_t at_us, int64_t offset) {
   return {.group = "g", .partition = p, .invoked_us = at_us, .completed_us = at_us + 1, .offset = offset};
 }
 
 TEST(Checker, accepts_group_offsets_that_follow_the_commits) {
   EXPECT_TRUE(check({.commits = {commit(10, 20, 1, 5), commit(30, 40, 1, 8), commit(50, 60, 2, 9, Outcome::info),
                                  commit(70, 80, 2, 7, Outcome::fail)},
-                     .committed = {told(5, -1), told(15, -1), told(16, 5), told(25, 5), told(35, 5), told(36, 8),
-                                   told(65, 8), told(90, 9), told(91, 8)}})
+                     .committed = {fetched_offset(5, -1), fetched_offset(15, -1), fetched_offset(16, 5),
+                                   fetched_offset(25, 5), fetched_offset(35, 5), fetched_offset(36, 8),
+                                   fetched_offset(65, 8), fetched_offset(90, 9), fetched_offset(91, 8)}})
                   .empty());
 }
 
 TEST(Checker, finds_lost_and_phantom_group_offsets) {
   const std::vector<Commit> commits = {commit(10, 20, 1, 5), commit(30, 40, 1, 8), commit(50, 60, 1, 9, Outcome::fail)};
-  EXPECT_EQ(kinds({.commits = commits, .committed = {told(41, 5)}}), (std::vector{Anomaly::committed_lost}));
-  EXPECT_EQ(kinds({.commits = commits, .committed = {told(41, -1)}}), (std::vector{Anomaly::committed_lost}));
-  EXPECT_EQ(kinds({.commits = commits, .committed = {told(70, 9)}}), (std::vector{Anomaly::committed_aborted}));
-  EXPECT_EQ(kinds({.commits = commits, .committed = {told(70, 6)}}), (std::vector{Anomaly::committed_invented}));
-  EXPECT_EQ(kinds({.commits = commits, .committed = {told(5, 8)}}), (std::vector{Anomaly::committed_invented}));
+  EXPECT_EQ(kinds({.commits = commits, .committed = {fetched_offset(41, 5)}}), (std::vector{Anomaly::committed_lost}));
+  EXPECT_EQ(kinds({.commits = commits, .committed = {fetched_offset(41, -1)}}), (std::vector{Anomaly::committed_lost}));
+  EXPECT_EQ(kinds({.commits = commits, .committed = {fetched_offset(70, 9)}}),
+            (std::vector{Anomaly::committed_aborted}));
+  EXPECT_EQ(kinds({.commits = commits, .committed = {fetched_offset(70, 6)}}),
+            (std::vector{Anomaly::committed_phantom}));
+  EXPECT_EQ(kinds({.commits = commits, .committed = {fetched_offset(5, 8)}}),
+            (std::vector{Anomaly::committed_phantom}));
 }
 
 TEST(Checker, accepts_stale_group_offsets_only_while_deposed_leader_may_respond) {
@@ -216,12 +220,12 @@ TEST(Checker, finds_commits_of_an_old_generation_and_of_unprocessed_records) {
   EXPECT_TRUE(check({.commits = {commit(10, 20, 2, 5), commit(15, 40, 1, 8)}}).empty());
   Commit early = commit(10, 20, 1, 5);
   early.processed = 4;
-  EXPECT_EQ(kinds({.commits = {early}}), (std::vector{Anomaly::commit_passes_processing}));
+  EXPECT_EQ(kinds({.commits = {early}}), (std::vector{Anomaly::commit_ahead_of_processing}));
 }
 
 TEST(Checker, finds_a_commit_after_a_member_learned_of_a_newer_generation) {
   const std::vector<Membership> second = {
-      {.group = "g", .identity = "a", .generation = 2, .learned_us = 25, .partitions = {p}}};
+      {.group = "g", .identity = "a", .generation = 2, .assigned_us = 25, .partitions = {p}}};
   EXPECT_EQ(kinds({.commits = {commit(30, 40, 1, 8)}, .memberships = second}), (std::vector{Anomaly::stale_commit}));
   EXPECT_TRUE(check({.commits = {commit(20, 40, 1, 8)}, .memberships = second}).empty());
   EXPECT_TRUE(
@@ -230,7 +234,7 @@ TEST(Checker, finds_a_commit_after_a_member_learned_of_a_newer_generation) {
 
 TEST(Checker, ignores_a_generation_that_no_member_learned_of) {
   const auto learned = [](int generation, int64_t at_us) {
-    return Membership{.group = "g", .identity = "a", .generation = generation, .learned_us = at_us, .partitions = {p}};
+    return Membership{.group = "g", .identity = "a", .generation = generation, .assigned_us = at_us, .partitions = {p}};
   };
   const std::vector<Commit> commits = {commit(10, 20, 8, 5), commit(40, 50, 6, 8)};
   EXPECT_TRUE(check({.commits = commits, .memberships = {learned(6, 30), learned(8, 60)}}).empty());
@@ -250,34 +254,34 @@ TEST(Checker, finds_a_partition_that_two_members_of_one_generation_own) {
 }
 
 TEST(Checker, finds_a_group_offset_that_skipped_an_unread_value) {
-  History history = good();
+  History history = valid_history();
   for (size_t i : {5, 6}) history.operations[i].group = "g";
   history.commits = {commit(36, 38, -1, 2), commit(76, 78, -1, 5)};
-  history.committed = {told(40, 2), told(80, 5)};
+  history.committed = {fetched_offset(40, 2), fetched_offset(80, 5)};
   EXPECT_TRUE(check(history).empty());
   history.operations[5].group = "other";
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_unread, Anomaly::committed_unread}));
   history.operations[5].group = "g";
   history.commits = {commit(10, 12, -1, 5)};
-  history.committed = {told(50, 5)};  // read only later
+  history.committed = {fetched_offset(50, 5)};  // read only later
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_unread}));
 }
 
 TEST(Checker, accepts_that_a_group_skips_removed_values) {
-  History history = good();
+  History history = valid_history();
   history.operations[6].group = "g";
   history.commits = {commit(76, 78, -1, 5)};
-  history.committed = {told(80, 5)};
+  history.committed = {fetched_offset(80, 5)};
   history.retention_ms = 0;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_unread}));
   int64_t first_read = INT64_MAX;
   for (const Read& read : history.operations[6].read) first_read = std::min(first_read, read.offset);
-  history.log_starts = {{.partition = p, .completed_us = 71, .offset = first_read, .told_ms = 10'000}};
+  history.log_starts = {{.partition = p, .completed_us = 71, .offset = first_read, .wall_clock_ms = 10'000}};
   EXPECT_TRUE(check(history).empty());
 }
 
 TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
-  History history = good();
+  History history = valid_history();
   const std::vector<int64_t> times_ms = {100, 300, 200, 400};
   for (size_t i = 0; i < 4; ++i) history.final_reads[0].read[i].timestamp_ms = times_ms[i];
   const auto lookup = [](int64_t timestamp_ms, int64_t found, int64_t at_us = 90) {
@@ -296,12 +300,12 @@ TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
   // Retention removed the first three, and a power loss brought them back.
   history.retention_ms = 500;
   history.lookups = {lookup(200, 3)};
-  history.lookups[0].told_ms = 801;
+  history.lookups[0].wall_clock_ms = 801;
   EXPECT_TRUE(check(history).empty());
-  history.lookups[0].told_ms = 800;
+  history.lookups[0].wall_clock_ms = 800;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::wrong_lookup})) << "retention could not remove the second record yet";
   history.lookups = {lookup(150, 2)};
-  history.lookups[0].told_ms = 801;
+  history.lookups[0].wall_clock_ms = 801;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::wrong_lookup})) << "no record has offset 2";
   history.retention_ms = -1;
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);  // lookups below the log start offset cannot be checked
@@ -310,14 +314,14 @@ TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
 }
 
 TEST(Checker, finds_values_that_retention_should_have_kept) {
-  History history = good();
+  History history = valid_history();
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);
   history.operations[0].sent[0].timestamp_ms = 1000;
   history.operations[1].sent[0].timestamp_ms = 900;  // older, but in the segment of the newer one
-  history.log_starts = {{.partition = p, .completed_us = 81, .offset = 3, .told_ms = 1501}};
+  history.log_starts = {{.partition = p, .completed_us = 81, .offset = 3, .wall_clock_ms = 1501}};
   history.retention_ms = 500;
   EXPECT_TRUE(check(history).empty());
-  history.log_starts[0].told_ms = 1499;
+  history.log_starts[0].wall_clock_ms = 1499;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::removed_too_early}));
   history.retention_ms = -1;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::removed_too_early})) << "retention is off";
@@ -329,12 +333,12 @@ TEST(Checker, finds_values_that_retention_should_have_kept) {
 }
 
 // A member of a consumer group (KIP-848).
-Membership member(std::string identity, int epoch, int64_t asked_us, int64_t learned_us, int64_t held_until_us) {
+Membership member(std::string identity, int epoch, int64_t requested_us, int64_t learned_us, int64_t held_until_us) {
   return {.group = "g",
           .identity = std::move(identity),
           .generation = epoch,
-          .asked_us = asked_us,
-          .learned_us = learned_us,
+          .requested_us = requested_us,
+          .assigned_us = learned_us,
           .held_until_us = held_until_us,
           .partitions = {p}};
 }
@@ -372,7 +376,7 @@ Operation transaction(int process, int64_t from_us, int64_t to_us, std::vector<S
 }
 
 TEST(Checker, finds_partially_applied_transaction) {
-  History history = good();
+  History history = valid_history();
   history.has_transactions = true;
   history.operations.push_back(transaction(4, 80, 90, {{p, 401, {}}, {p, 402, {}}}, Outcome::info));
   EXPECT_TRUE(check(history).empty()) << "none of its records are visible";
@@ -395,18 +399,18 @@ TEST(Checker, accepts_that_retention_removes_a_part_of_a_transaction) {
 TEST(Checker, finds_a_last_stable_offset_beyond_the_high_watermark) {
   EXPECT_TRUE(check({.watermarks = {{p, 10, 20, 5, 4}}, .has_transactions = true}).empty());
   EXPECT_EQ(kinds({.watermarks = {{p, 10, 20, 5, 6}}, .has_transactions = true}),
-            (std::vector{Anomaly::unstable_without_cause}));
+            (std::vector{Anomaly::invalid_last_stable_offset}));
 }
 
 // A group that derived 901 from 101 and 902 from 201, and committed offset 2 in the same transaction.
 History processed() {
-  History history = good();
+  History history = valid_history();
   history.has_transactions = true;
   history.operations.push_back(transaction(5, 80, 90, {{"u-0", 901, 0, -1, 101}, {"u-0", 902, 1, -1, 201}}));
   history.operations.back().group = "g";
   history.operations[5].group = "g";
   history.commits = {commit(85, 90, -1, 2)};
-  history.committed = {told(95, 2)};
+  history.committed = {fetched_offset(95, 2)};
   history.final_reads.push_back({.partition = "u-0", .read = {{"u-0", 0, 901}, {"u-0", 1, 902}}});
   return history;
 }
@@ -436,7 +440,7 @@ TEST(Checker, finds_visible_aborted_and_lost_committed_transactional_offsets) {
   history.commits[0].outcome = Outcome::fail;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_aborted}));
   history = processed();
-  history.committed = {told(95, -1)};
+  history.committed = {fetched_offset(95, -1)};
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_lost}));
 }
 
@@ -451,20 +455,20 @@ History random_history(uint64_t seed, int writes) {
   for (int i = 0; i < writes; ++i) {
     const int process = static_cast<int>(random() % 3);
     const auto value = static_cast<Value>(i + 1);
-    const auto fate = random() % 10;
+    const auto roll = random() % 10;
     now_us += 2;
-    if (fate == 0) {
+    if (roll == 0) {
       history.operations.push_back(send(process, now_us, now_us + 1, value, {}, Outcome::fail));
     } else {
-      const bool known = fate > 2;
-      if (known || fate == 1) {
+      const bool known = roll > 2;
+      if (known || roll == 1) {
         offset += static_cast<int64_t>(random() % 20 == 0);
         log.emplace_back(offset, value);
       }
       history.operations.push_back(send(process, now_us, now_us + 1, value,
                                         known ? std::optional(offset) : std::nullopt,
                                         known ? Outcome::ok : Outcome::info));
-      if (known || fate == 1) ++offset;
+      if (known || roll == 1) ++offset;
     }
     const auto reader = random() % 3;
     const size_t end = std::min(log.size(), position[reader] + random() % 5);
@@ -479,45 +483,45 @@ History random_history(uint64_t seed, int writes) {
 }
 
 // The records of the valid history, of which 101 and 102 have the same key: each is delivered and accepted in turn.
-History shared() {
-  History history = good();
+History share_group_history() {
+  History history = valid_history();
   history.has_share_group = true;
   history.share_keys = 1;
   history.keys = {{101, 0}, {102, 0}};
-  history.shared_partitions = {p};
+  history.drained_share_partitions = {p};
   int64_t now_us = 100;
   for (const Read& record : history.final_reads[0].read) {
     history.share_deliveries.push_back({p, record.offset, record.value, 1, "a", now_us, now_us + 5, now_us + 10});
-    history.share_answers.push_back({p, record.offset, true, now_us + 10, now_us + 15});
+    history.share_acknowledgements.push_back({p, record.offset, true, now_us + 10, now_us + 15});
     now_us += 20;
   }
   return history;
 }
 
 TEST(Checker, finds_share_group_delivery_anomalies) {
-  EXPECT_TRUE(check(shared()).empty());
-  History history = shared();
+  EXPECT_TRUE(check(share_group_history()).empty());
+  History history = share_group_history();
   history.share_deliveries.push_back({p, 0, 101, 2, "b", 120, 125, 130});
   EXPECT_EQ(kinds(history), std::vector{Anomaly::delivered_again});
-  history = shared();
+  history = share_group_history();
   history.share_deliveries.push_back({p, 0, 101, 1, "b", 106, 108, 130});
   EXPECT_EQ(kinds(history), std::vector{Anomaly::locked_twice});
-  history = shared();
-  history.share_answers.erase(history.share_answers.begin() + 1);
-  EXPECT_EQ(kinds(history), std::vector{Anomaly::never_done});
-  history = shared();
+  history = share_group_history();
+  history.share_acknowledgements.erase(history.share_acknowledgements.begin() + 1);
+  EXPECT_EQ(kinds(history), std::vector{Anomaly::never_acknowledged});
+  history = share_group_history();
   history.share_deliveries.push_back({p, 3, 102, 1, "b", 101, 104, 104});
-  EXPECT_EQ(kinds(history), std::vector{Anomaly::overtaken});
+  EXPECT_EQ(kinds(history), std::vector{Anomaly::key_order_violation});
 }
 
 TEST(Checker, accepts_random_valid_histories_and_finds_a_fault_planted_in_each) {
   for (uint64_t seed = 0; seed < 300; ++seed) {
-    const History right = random_history(seed, 60);
-    ASSERT_TRUE(check(right).empty()) << check(right)[0].text;
+    const History valid = random_history(seed, 60);
+    ASSERT_TRUE(check(valid).empty()) << check(valid)[0].text;
     std::mt19937_64 random(seed);
-    auto& last = right.final_reads[0].read;
+    auto& last = valid.final_reads[0].read;
     const size_t victim = random() % last.size();
-    History wrong = right;
+    History wrong = valid;
     switch (seed % 4) {
       case 0:
         wrong.final_reads[0].read[victim].value = 1'000'000;

@@ -20,22 +20,23 @@ void check_coverage(const History& history, Findings& findings) {
     }
   }
   std::map<Partition, int64_t> removed_below;
-  for (const LogStart& told : history.log_starts) {
-    int64_t& below = removed_below[told.partition];
-    below = std::max(below, told.offset);
+  for (const LogStart& observation : history.log_starts) {
+    int64_t& below = removed_below[observation.partition];
+    below = std::max(below, observation.offset);
   }
   for (const History::FinalRead& log : history.final_reads) {
     std::map<std::string, std::vector<const CommittedOffset*>> by_group;
-    for (const CommittedOffset& told : history.committed)
-      if (told.partition == log.partition && told.offset > 0) by_group[told.group].push_back(&told);
-    for (auto& [group, tellings] : by_group) {
+    for (const CommittedOffset& observation : history.committed)
+      if (observation.partition == log.partition && observation.offset > 0)
+        by_group[observation.group].push_back(&observation);
+    for (auto& [group, observations] : by_group) {
       const std::map<int64_t, int64_t>& read = read_us[{group, log.partition}];
-      std::ranges::sort(tellings, {}, &CommittedOffset::offset);
+      std::ranges::sort(observations, {}, &CommittedOffset::offset);
       auto record = std::ranges::lower_bound(log.read, removed_below[log.partition], {}, &Read::offset);
       int64_t unread = -1;        // an unread offset below the committed offset, or else the one read last
       int64_t last_read_us = -1;  // time of that read
-      for (const CommittedOffset* told : tellings) {
-        for (; record != log.read.end() && record->offset < told->offset; ++record) {
+      for (const CommittedOffset* observation : observations) {
+        for (; record != log.read.end() && record->offset < observation->offset; ++record) {
           const auto found = read.find(record->offset);
           const int64_t at_us = found == read.end() ? INT64_MAX : found->second;
           if (at_us > last_read_us) {
@@ -43,10 +44,10 @@ void check_coverage(const History& history, Findings& findings) {
             unread = record->offset;
           }
         }
-        if (last_read_us > told->completed_us)
+        if (last_read_us > observation->completed_us)
           findings.add(Anomaly::committed_unread,
                        "group {} was at offset {} of {} at {} us, but none of its consumers had read offset {}", group,
-                       told->offset, log.partition, told->completed_us, unread);
+                       observation->offset, log.partition, observation->completed_us, unread);
       }
     }
   }
@@ -54,35 +55,36 @@ void check_coverage(const History& history, Findings& findings) {
 
 namespace {
 
-std::optional<Partition> find_shared(const Membership& one, const Membership& other) {
+std::optional<Partition> find_shared(const Membership& member, const Membership& other) {
   std::vector<Partition> shared;
-  std::ranges::set_intersection(one.partitions, other.partitions, std::back_inserter(shared));
+  std::ranges::set_intersection(member.partitions, other.partitions, std::back_inserter(shared));
   return shared.empty() ? std::nullopt : std::optional(shared.front());
 }
 
 // Whether `other` received its assignment while `member` still held its own.
-bool overlaps(const Membership& one, const Membership& other, int64_t stale_us) {
-  return other.asked_us > one.learned_us && other.learned_us < one.held_until_us - stale_us;
+bool overlaps(const Membership& member, const Membership& other, int64_t stale_us) {
+  return other.requested_us > member.assigned_us && other.assigned_us < member.held_until_us - stale_us;
 }
 
 }  // namespace
 
 void check_memberships(const History& history, Findings& findings) {
   std::map<std::string, std::vector<const Membership*>> groups;
-  for (const Membership& one : history.memberships) groups[one.group].push_back(&one);
+  for (const Membership& member : history.memberships) groups[member.group].push_back(&member);
   for (const auto& [group, members] : groups) {
     const bool has_generations = !history.groups_with_epochs.contains(group);
     for (size_t i = 0; i < members.size(); ++i) {
       for (size_t j = 0; j < i; ++j) {
-        const Membership& one = *members[j];
+        const Membership& member = *members[j];
         const Membership& other = *members[i];
-        if (one.identity == other.identity) continue;
-        const bool is_same_time = (has_generations && one.generation == other.generation) ||
-                                  overlaps(one, other, history.stale_us) || overlaps(other, one, history.stale_us);
-        if (!is_same_time) continue;
-        if (const auto shared = find_shared(one, other))
+        if (member.identity == other.identity) continue;
+        const bool is_concurrent = (has_generations && member.generation == other.generation) ||
+                                   overlaps(member, other, history.stale_us) ||
+                                   overlaps(other, member, history.stale_us);
+        if (!is_concurrent) continue;
+        if (const auto shared = find_shared(member, other))
           findings.add(Anomaly::owned_twice, "group {}: {} is assigned to both {} (generation {}) and {} ({})", group,
-                       *shared, one.identity, one.generation, other.identity, other.generation);
+                       *shared, member.identity, member.generation, other.identity, other.generation);
       }
     }
   }

@@ -68,7 +68,7 @@ struct LogStart {
   Partition partition;
   int64_t completed_us = 0;
   int64_t offset = 0;
-  int64_t told_ms = 0;  // the client's wall clock at that time
+  int64_t wall_clock_ms = 0;  // the client's wall clock at that time
 };
 
 // The result of a timestamp lookup: the first record at or after `timestamp_ms`, or -1 if there is none.
@@ -78,7 +78,7 @@ struct TimeLookup {
   int64_t completed_us = 0;
   int64_t timestamp_ms = 0;
   int64_t found_offset = -1;
-  int64_t told_ms = 0;  // the client's wall clock at that time
+  int64_t wall_clock_ms = 0;  // the client's wall clock at that time
 };
 
 // A member received its assignment for a generation of its group, or its epoch in a consumer group (KIP-848).
@@ -86,8 +86,8 @@ struct Membership {
   std::string group;
   std::string identity;  // the instance id of a static member, else the member id
   int generation = 0;
-  int64_t asked_us = 0;  // send time of the request that returned the assignment
-  int64_t learned_us = 0;
+  int64_t requested_us = 0;  // send time of the request that returned the assignment
+  int64_t assigned_us = 0;
   // Send time of the last successful heartbeat after which this member still owned all of these partitions; 0 if
   // unknown.
   int64_t held_until_us = 0;
@@ -126,15 +126,15 @@ struct ShareDelivery {
   Value value = 0;
   int delivery_count = 0;
   std::string member;
-  int64_t asked_us = 0;
-  int64_t got_us = 0;
+  int64_t requested_us = 0;
+  int64_t received_us = 0;
   int64_t held_until_us = 0;  // the lock was held at least until then, unless the leader changed
 };
 // A member's acknowledgment of a record.
-struct ShareAnswer {
+struct ShareAcknowledgement {
   Partition partition;
   int64_t offset = 0;
-  bool ends = true;  // accepted or rejected, not released
+  bool is_terminal = true;  // accepted or rejected, not released
   int64_t invoked_us = 0;
   int64_t stored_us = INT64_MAX;  // when the broker confirmed the acknowledgment
 };
@@ -151,10 +151,10 @@ struct History {
   std::set<std::string> groups_with_epochs;
   bool has_share_group = false;
   std::vector<ShareDelivery> share_deliveries;
-  std::vector<ShareAnswer> share_answers;
-  std::set<Partition> shared_partitions;  // partitions that the share group has fully consumed
-  int share_keys = 0;                     // number of keys for key-ordered delivery; 0 means unordered
-  std::map<Value, int> keys;              // the key of each keyed record
+  std::vector<ShareAcknowledgement> share_acknowledgements;
+  std::set<Partition> drained_share_partitions;  // partitions that the share group has fully consumed
+  int share_keys = 0;                            // number of keys for key-ordered delivery; 0 means unordered
+  std::map<Value, int> keys;                     // the key of each keyed record
   // The clients use transactions and read committed data.
   bool has_transactions = false;
   // How long a deposed leader may keep serving stale data.

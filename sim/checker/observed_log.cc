@@ -5,29 +5,30 @@
 namespace moldau::sim {
 
 namespace {
-void note(ObservedLogs& observed, const Partition& partition, int64_t offset, Value value) {
-  observed.logs[partition].at[offset].insert(value);
-  const std::pair<Partition, int64_t> here{partition, offset};
-  const auto [place, is_new] = observed.place.try_emplace(value, here);
-  if (!is_new && here < place->second) place->second = here;
+void record_value(ObservedLogs& observed, const Partition& partition, int64_t offset, Value value) {
+  observed.logs[partition].values_at[offset].insert(value);
+  const std::pair<Partition, int64_t> current{partition, offset};
+  const auto [location, is_new] = observed.location.try_emplace(value, current);
+  if (!is_new && current < location->second) location->second = current;
 }
 }  // namespace
 
 ObservedLogs observe(const History& history) {
   ObservedLogs observed;
-  const auto note_read = [&](const Read& read) {
-    note(observed, read.partition, read.offset, read.value);
+  const auto record_read = [&](const Read& read) {
+    record_value(observed, read.partition, read.offset, read.value);
     observed.logs[read.partition].read.insert(read.value);
   };
   for (const Operation& operation : history.operations) {
-    for (const Read& read : operation.read) note_read(read);
+    for (const Read& read : operation.read) record_read(read);
     for (const Sent& sent : operation.sent) {
       observed.writer[sent.value] = &operation;
-      if (operation.outcome == Outcome::ok && sent.offset) note(observed, sent.partition, *sent.offset, sent.value);
+      if (operation.outcome == Outcome::ok && sent.offset)
+        record_value(observed, sent.partition, *sent.offset, sent.value);
     }
   }
   for (const History::FinalRead& final_read : history.final_reads)
-    for (const Read& read : final_read.read) note_read(read);
+    for (const Read& read : final_read.read) record_read(read);
   return observed;
 }
 
@@ -35,29 +36,30 @@ int ObservedLogs::values_between(const Partition& partition, int64_t low, int64_
   const auto log = logs.find(partition);
   if (log == logs.end()) return 0;
   int count = 0;
-  for (auto it = log->second.at.upper_bound(low); it != log->second.at.end() && it->first < high; ++it) ++count;
+  for (auto it = log->second.values_at.upper_bound(low); it != log->second.values_at.end() && it->first < high; ++it)
+    ++count;
   return count;
 }
 
 void check_log(const History& history, const ObservedLogs& observed, Findings& findings) {
-  std::map<Value, int> places;
+  std::map<Value, int> occurrences;
   for (const auto& [partition, log] : observed.logs) {
     const auto replicated_from = history.replicated_from.find(partition);
     const auto is_retry_of_unknown_record = [&](Value value, int64_t offset) {
       if (replicated_from == history.replicated_from.end()) return false;
-      const auto& [first_partition, first_offset] = observed.place.at(value);
+      const auto& [first_partition, first_offset] = observed.location.at(value);
       const auto start = replicated_from->second.upper_bound(first_offset);
       return first_partition == partition && start != replicated_from->second.end() && *start <= offset;
     };
-    for (const auto& [offset, values] : log.at) {
+    for (const auto& [offset, values] : log.values_at) {
       if (values.size() > 1)
         findings.add(Anomaly::inconsistent_offset, "{} offset {} holds {}", partition, offset,
                      fmt::join(values, " and "));
       for (const Value value : values)
-        if (const int copies = ++places[value];
+        if (const int copies = ++occurrences[value];
             copies > 2 || (copies == 2 && !is_retry_of_unknown_record(value, offset)))
           findings.add(Anomaly::duplicate, "value {} at offset {} is also at {} offset {}", value,
-                       observed.place.at(value).second, partition, offset);
+                       observed.location.at(value).second, partition, offset);
       for (const Value value : values) {
         const auto writer = observed.writer.find(value);
         if (writer != observed.writer.end() && writer->second->outcome == Outcome::fail && log.read.contains(value))
@@ -70,17 +72,17 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
   }
   // Every value that was acknowledged or read must be present in the final read.
   for (const History::FinalRead& final_read : history.final_reads) {
-    std::set<Value> there;
-    for (const Read& read : final_read.read) there.insert(read.value);
+    std::set<Value> present;
+    for (const Read& read : final_read.read) present.insert(read.value);
     for (const Operation& operation : history.operations) {
       if (operation.outcome == Outcome::fail) continue;
       for (const Sent& sent : operation.sent) {
-        if (sent.partition != final_read.partition || there.contains(sent.value)) continue;
-        const auto place = observed.place.find(sent.value);
+        if (sent.partition != final_read.partition || present.contains(sent.value)) continue;
+        const auto location = observed.location.find(sent.value);
         const bool was_seen =
-            place != observed.place.end() && observed.logs.at(place->second.first).read.contains(sent.value);
+            location != observed.location.end() && observed.logs.at(location->second.first).read.contains(sent.value);
         if (operation.outcome == Outcome::info && !was_seen) continue;
-        if (place != observed.place.end() && place->second.second < final_read.log_start_offset) continue;
+        if (location != observed.location.end() && location->second.second < final_read.log_start_offset) continue;
         findings.add(Anomaly::lost_write, "value {} of process {}, {} at {} us, is missing in {}", sent.value,
                      operation.process, was_seen ? "read by a consumer" : "acknowledged", operation.completed_us,
                      sent.partition);

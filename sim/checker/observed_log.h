@@ -12,7 +12,7 @@ namespace moldau::sim {
 
 struct ObservedLog {
   // The values that were read at an offset or acknowledged with it.
-  std::map<int64_t, std::set<Value>> at;
+  std::map<int64_t, std::set<Value>> values_at;
   // The values that were read.
   std::set<Value> read;
 };
@@ -20,7 +20,7 @@ struct ObservedLog {
 struct ObservedLogs {
   std::map<Partition, ObservedLog> logs;
   // The partition and offset of each value; the lowest one for duplicates.
-  std::map<Value, std::pair<Partition, int64_t>> place;
+  std::map<Value, std::pair<Partition, int64_t>> location;
   std::map<Value, const Operation*> writer;
 
   // Returns the number of values between two offsets, both exclusive.

@@ -34,9 +34,9 @@ void check_step(const ObservedLogs& observed, const Partition& partition, int64_
 // Returns the offset of `sent`, from its acknowledgement or from a read.
 std::optional<int64_t> offset_of(const ObservedLogs& observed, const Sent& sent) {
   if (sent.offset) return sent.offset;
-  const auto place = observed.place.find(sent.value);
-  if (place == observed.place.end() || place->second.first != sent.partition) return std::nullopt;
-  return place->second.second;
+  const auto location = observed.location.find(sent.value);
+  if (location == observed.location.end() || location->second.first != sent.partition) return std::nullopt;
+  return location->second.second;
 }
 
 }  // namespace
@@ -118,31 +118,32 @@ void check_order(const History& history, const ObservedLogs& observed, Findings&
 }
 
 void check_watermarks(const History& history, Findings& findings) {
-  std::map<std::pair<Partition, int64_t>, std::vector<const Watermarks*>> told;  // by partition and server
-  for (const Watermarks& each : history.watermarks) told[{each.partition, each.server}].push_back(&each);
-  for (auto& [place, by_end] : told) {
-    const Partition& partition = place.first;
+  std::map<std::pair<Partition, int64_t>, std::vector<const Watermarks*>> observations;  // by partition and server
+  for (const Watermarks& watermarks : history.watermarks)
+    observations[{watermarks.partition, watermarks.server}].push_back(&watermarks);
+  for (auto& [location, by_end] : observations) {
+    const Partition& partition = location.first;
     sort_by(by_end, &Watermarks::completed_us);
     std::vector<const Watermarks*> by_start = by_end;
     sort_by(by_start, &Watermarks::invoked_us);
     int64_t high_watermark = -1;
     int64_t last_stable_offset = -1;
     size_t ended = 0;
-    for (const Watermarks* now : by_start) {
-      if (history.has_transactions ? now->last_stable_offset > now->high_watermark
-                                   : now->last_stable_offset != now->high_watermark)
-        findings.add(Anomaly::unstable_without_cause, "{}: last stable offset {} with high watermark {} at {} us",
-                     partition, now->last_stable_offset, now->high_watermark, now->completed_us);
-      for (; ended < by_end.size() && by_end[ended]->completed_us < now->invoked_us; ++ended) {
+    for (const Watermarks* current : by_start) {
+      if (history.has_transactions ? current->last_stable_offset > current->high_watermark
+                                   : current->last_stable_offset != current->high_watermark)
+        findings.add(Anomaly::invalid_last_stable_offset, "{}: last stable offset {} with high watermark {} at {} us",
+                     partition, current->last_stable_offset, current->high_watermark, current->completed_us);
+      for (; ended < by_end.size() && by_end[ended]->completed_us < current->invoked_us; ++ended) {
         high_watermark = std::max(high_watermark, by_end[ended]->high_watermark);
         last_stable_offset = std::max(last_stable_offset, by_end[ended]->last_stable_offset);
       }
-      if (now->high_watermark < high_watermark)
-        findings.add(Anomaly::watermark_regress, "{}: high watermark {} at {} us after {}", partition,
-                     now->high_watermark, now->completed_us, high_watermark);
-      if (now->last_stable_offset < last_stable_offset)
-        findings.add(Anomaly::watermark_regress, "{}: last stable offset {} at {} us after {}", partition,
-                     now->last_stable_offset, now->completed_us, last_stable_offset);
+      if (current->high_watermark < high_watermark)
+        findings.add(Anomaly::watermark_regression, "{}: high watermark {} at {} us after {}", partition,
+                     current->high_watermark, current->completed_us, high_watermark);
+      if (current->last_stable_offset < last_stable_offset)
+        findings.add(Anomaly::watermark_regression, "{}: last stable offset {} at {} us after {}", partition,
+                     current->last_stable_offset, current->completed_us, last_stable_offset);
     }
   }
 }

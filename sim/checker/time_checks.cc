@@ -9,9 +9,9 @@ namespace {
 
 // True if retention may have removed the record before the lookup. It may still be in the final read, because a power
 // loss can bring removed records back.
-bool may_have_been_away(const History& history, const Read& read, const TimeLookup& lookup) {
+bool may_have_been_deleted(const History& history, const Read& read, const TimeLookup& lookup) {
   return history.retention_bytes >= 0 ||
-         (history.retention_ms >= 0 && read.timestamp_ms + history.retention_ms < lookup.told_ms);
+         (history.retention_ms >= 0 && read.timestamp_ms + history.retention_ms < lookup.wall_clock_ms);
 }
 
 }  // namespace
@@ -23,8 +23,8 @@ void check_lookups(const History& history, const ObservedLogs& observed, Finding
     const auto log = logs.find(lookup.partition);
     if (log == logs.end()) continue;
     const std::vector<Read>& reads = log->second->read;
-    const auto fits = [&](const Read& read) { return read.timestamp_ms >= lookup.timestamp_ms; };
-    const auto first = std::ranges::find_if(reads, fits);
+    const auto matches = [&](const Read& read) { return read.timestamp_ms >= lookup.timestamp_ms; };
+    const auto first = std::ranges::find_if(reads, matches);
     if (lookup.found_offset < 0) {
       // "No record" is correct unless a matching record was acknowledged before the request.
       const auto writer = first != reads.end() ? observed.writer.find(first->value) : observed.writer.end();
@@ -34,7 +34,7 @@ void check_lookups(const History& history, const ObservedLogs& observed, Finding
                      lookup.partition, lookup.timestamp_ms, lookup.completed_us, first->offset, first->timestamp_ms);
     } else if (lookup.found_offset >= log->second->log_start_offset) {
       const auto found = std::find_if(first, reads.end(), [&](const Read& read) {
-        return fits(read) && (read.offset >= lookup.found_offset || !may_have_been_away(history, read, lookup));
+        return matches(read) && (read.offset >= lookup.found_offset || !may_have_been_deleted(history, read, lookup));
       });
       if (found == reads.end() || found->offset != lookup.found_offset)
         findings.add(Anomaly::wrong_lookup, "{}: found offset {} for {} ms at {} us, but the first match is {}",
@@ -48,28 +48,29 @@ void check_retention(const History& history, const ObservedLogs& observed, Findi
   const bool keeps_all = history.retention_ms < 0 && history.retention_bytes < 0;
   std::map<Partition, std::map<int64_t, int64_t>> newest_ms;  // offset -> highest timestamp up to that offset
   for (const auto& [value, writer] : observed.writer) {
-    const auto place = observed.place.find(value);
-    if (place == observed.place.end()) continue;
+    const auto location = observed.location.find(value);
+    if (location == observed.location.end()) continue;
     for (const Sent& sent : writer->sent)
       if (sent.value == value && sent.timestamp_ms >= 0)
-        newest_ms[place->second.first][place->second.second] = sent.timestamp_ms;
+        newest_ms[location->second.first][location->second.second] = sent.timestamp_ms;
   }
   for (auto& [partition, times] : newest_ms) {
     int64_t newest = -1;
     for (auto& [offset, time] : times) newest = time = std::max(newest, time);
   }
-  for (const LogStart& told : history.log_starts) {
-    if (told.offset <= 0) continue;
+  for (const LogStart& observation : history.log_starts) {
+    if (observation.offset <= 0) continue;
     if (keeps_all) {
       findings.add(Anomaly::removed_too_early, "{}: the log starts at offset {} at {} us, although retention is off",
-                   told.partition, told.offset, told.completed_us);
+                   observation.partition, observation.offset, observation.completed_us);
     } else if (history.retention_ms >= 0) {
-      const std::map<int64_t, int64_t>& times = newest_ms[told.partition];
-      const auto after = times.lower_bound(told.offset);
-      if (after == times.begin() || std::prev(after)->second + history.retention_ms < told.told_ms) continue;
+      const std::map<int64_t, int64_t>& times = newest_ms[observation.partition];
+      const auto after = times.lower_bound(observation.offset);
+      if (after == times.begin() || std::prev(after)->second + history.retention_ms < observation.wall_clock_ms)
+        continue;
       findings.add(Anomaly::removed_too_early,
-                   "{}: the log starts at offset {} at {} ms, past a record with timestamp {} ms", told.partition,
-                   told.offset, told.told_ms, std::prev(after)->second);
+                   "{}: the log starts at offset {} at {} ms, past a record with timestamp {} ms",
+                   observation.partition, observation.offset, observation.wall_clock_ms, std::prev(after)->second);
     }
   }
   for (const History::FinalRead& log : history.final_reads)

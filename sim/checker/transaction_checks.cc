@@ -16,9 +16,9 @@ struct FinalLog {
 std::map<Partition, FinalLog> final_logs(const History& history) {
   std::map<Partition, FinalLog> logs;
   for (const History::FinalRead& log : history.final_reads) {
-    FinalLog& into = logs[log.partition];
-    into.log_start_offset = log.log_start_offset;
-    for (const Read& read : log.read) into.values.insert(read.value);
+    FinalLog& final_log = logs[log.partition];
+    final_log.log_start_offset = log.log_start_offset;
+    for (const Read& read : log.read) final_log.values.insert(read.value);
   }
   return logs;
 }
@@ -34,10 +34,10 @@ void check_transactions(const History& history, const ObservedLogs& observed, Fi
     for (const Sent& sent : operation.sent) {
       const auto log = logs.find(sent.partition);
       if (log == logs.end()) continue;
-      const auto place = observed.place.find(sent.value);
+      const auto location = observed.location.find(sent.value);
       const int64_t start = log->second.log_start_offset;
       const bool may_be_removed = start > 0 && sent.offset.value_or(0) < start;
-      if (log->second.values.contains(sent.value) || place != observed.place.end())
+      if (log->second.values.contains(sent.value) || location != observed.location.end())
         visible = &sent;
       else if (!may_be_removed)
         missing = &sent;
@@ -51,36 +51,36 @@ void check_transactions(const History& history, const ObservedLogs& observed, Fi
 
 void check_processing(const History& history, Findings& findings) {
   const std::map<Partition, FinalLog> logs = final_logs(history);
-  std::map<std::string, std::map<Value, Value>> made;  // group -> input value -> visible output value
+  std::map<std::string, std::map<Value, Value>> outputs;  // group -> input value -> visible output value
   for (const Operation& operation : history.operations)
     for (const Sent& sent : operation.sent) {
       if (!sent.source) continue;
-      std::map<Value, Value>& of_group = made[operation.group];
+      std::map<Value, Value>& group_outputs = outputs[operation.group];
       const auto log = logs.find(sent.partition);
       if (log == logs.end() || !log->second.values.contains(sent.value)) continue;
-      const auto [first, is_new] = of_group.try_emplace(*sent.source, sent.value);
+      const auto [first, is_new] = group_outputs.try_emplace(*sent.source, sent.value);
       if (!is_new)
         findings.add(Anomaly::processed_twice, "group {} derived both {} and {} from value {}", operation.group,
                      first->second, sent.value, *sent.source);
     }
 
   std::map<Partition, int64_t> removed_below;
-  for (const LogStart& told : history.log_starts) {
-    int64_t& below = removed_below[told.partition];
-    below = std::max(below, told.offset);
+  for (const LogStart& observation : history.log_starts) {
+    int64_t& below = removed_below[observation.partition];
+    below = std::max(below, observation.offset);
   }
   std::map<std::pair<std::string, Partition>, int64_t> positions;  // highest committed offset observed
-  for (const CommittedOffset& told : history.committed) {
-    int64_t& position = positions[{told.group, told.partition}];
-    position = std::max(position, told.offset);
+  for (const CommittedOffset& observation : history.committed) {
+    int64_t& position = positions[{observation.group, observation.partition}];
+    position = std::max(position, observation.offset);
   }
-  for (const auto& [group, of_group] : made)
+  for (const auto& [group, group_outputs] : outputs)
     for (const History::FinalRead& log : history.final_reads) {
       const auto position = positions.find({group, log.partition});
       if (position == positions.end()) continue;
       for (const Read& read : log.read)
         if (read.offset >= removed_below[log.partition] && read.offset < position->second &&
-            !of_group.contains(read.value))
+            !group_outputs.contains(read.value))
           findings.add(Anomaly::never_processed,
                        "group {} committed offset {} of {}, but never processed value {} at offset {}", group,
                        position->second, log.partition, read.value, read.offset);

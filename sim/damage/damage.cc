@@ -50,9 +50,9 @@ constexpr size_t unchecked_header_bytes = 16;  // neither the CRC nor a constant
 constexpr size_t sector_bytes = 512;
 
 // Collects the corruptions for one file, omitting no-ops and duplicates.
-class FileDamages {
+class FileCorruptions {
  public:
-  FileDamages(const std::string& path, const Bytes& bytes) : path_(path), bytes_(bytes) {}
+  FileCorruptions(const std::string& path, const Bytes& bytes) : path_(path), bytes_(bytes) {}
 
   void flip(std::string detail, size_t position, int bit) {
     if (!is_new("flip", position, static_cast<size_t>(bit))) return;
@@ -73,7 +73,7 @@ class FileDamages {
                    [path = path_, change = std::move(change)](Files& files) { change(files.at(path)); }});
   }
 
-  std::vector<Damage> all;
+  std::vector<Corruption> all;
 
  private:
   bool is_new(std::string_view fault, size_t a, size_t b) { return known_.emplace(fault, a, b).second; }
@@ -83,7 +83,7 @@ class FileDamages {
   std::set<std::tuple<std::string_view, size_t, size_t>> known_;
 };
 
-Damage deletion_of(const std::string& path) {
+Corruption deletion_of(const std::string& path) {
   return {.fault = "delete", .detail = "", .path = path, .change = [](Files& files) { files.clear(); }};
 }
 
@@ -98,25 +98,25 @@ std::vector<Range> batches_of(const Bytes& bytes) {
   }
 }
 
-void damage_batch(FileDamages& damages, std::string_view which, Range batch) {
+void add_batch_corruptions(FileCorruptions& corruptions, std::string_view which, Range batch) {
   for (const auto& [name, field] : header_fields) {
     const auto detail = [&](const char* bit) { return fmt::format("{} bit of the {} batch's {}", bit, which, name); };
-    damages.flip(detail("low"), batch.begin + field.end - 1, 0);
-    damages.flip(detail("high"), batch.begin + field.begin, 6);  // avoids the sign bit, which is easy to detect
-    if (field.end <= unchecked_header_bytes) damages.flip(detail("ninth"), batch.begin + field.end - 2, 0);
+    corruptions.flip(detail("low"), batch.begin + field.end - 1, 0);
+    corruptions.flip(detail("high"), batch.begin + field.begin, 6);  // avoids the sign bit, which is easy to detect
+    if (field.end <= unchecked_header_bytes) corruptions.flip(detail("ninth"), batch.begin + field.end - 2, 0);
   }
-  damages.flip(fmt::format("a record of the {} batch", which), batch.end - 2, 0);
-  damages.zero(fmt::format("the {} batch", which), batch);
-  damages.shorten(fmt::format("before the {} batch", which), batch.begin);
+  corruptions.flip(fmt::format("a record of the {} batch", which), batch.end - 2, 0);
+  corruptions.zero(fmt::format("the {} batch", which), batch);
+  corruptions.shorten(fmt::format("before the {} batch", which), batch.begin);
 }
 
 // The names, numbers and ids in a text file. Empty if the bytes are not text.
 std::vector<Range> words_of(const Bytes& bytes) {
   std::vector<Range> words;
   for (size_t at = 0; at < bytes.size(); ++at) {
-    const int letter = static_cast<int>(bytes[at]);
-    if (letter != '\n' && !std::isprint(letter)) return {};
-    if (std::string_view("\n \",:=[]{}").contains(static_cast<char>(letter))) continue;
+    const int character = static_cast<int>(bytes[at]);
+    if (character != '\n' && !std::isprint(character)) return {};
+    if (std::string_view("\n \",:=[]{}").contains(static_cast<char>(character))) continue;
     if (words.empty() || words.back().end != at) words.push_back({at, at});
     ++words.back().end;
   }
@@ -124,34 +124,34 @@ std::vector<Range> words_of(const Bytes& bytes) {
 }
 
 // Most of these flips turn a digit into another digit, so that the file still parses.
-void damage_text(FileDamages& damages, const Bytes& bytes, const std::vector<Range>& words) {
+void add_text_corruptions(FileCorruptions& corruptions, const Bytes& bytes, const std::vector<Range>& words) {
   for (size_t i = 0; i < words.size(); ++i) {
     const Range word = words[i];
     if (!std::isdigit(static_cast<int>(bytes[word.begin]))) {
-      damages.flip(fmt::format("a letter of word {}", i + 1), word.middle(), 0);
+      corruptions.flip(fmt::format("a letter of word {}", i + 1), word.middle(), 0);
       continue;
     }
-    damages.flip(fmt::format("the last digit of word {}", i + 1), word.end - 1, 0);
-    damages.flip(fmt::format("the first digit of word {}", i + 1), word.begin, 2);
+    corruptions.flip(fmt::format("the last digit of word {}", i + 1), word.end - 1, 0);
+    corruptions.flip(fmt::format("the first digit of word {}", i + 1), word.begin, 2);
   }
 }
 
 // Index entries are 8 or 12 bytes long, so these are the low bytes of the fields in the first and last entries.
-void damage_binary(FileDamages& damages, size_t size) {
+void add_binary_corruptions(FileCorruptions& corruptions, size_t size) {
   for (const size_t at : {size_t{0}, size_t{3}, size_t{7}, size_t{11}})
-    if (at < size) damages.flip(fmt::format("byte {}", at), at, 1);
-  damages.flip("the middle byte", size / 2, 6);
+    if (at < size) corruptions.flip(fmt::format("byte {}", at), at, 1);
+  corruptions.flip("the middle byte", size / 2, 6);
   for (const size_t back : {size_t{1}, size_t{5}, size_t{9}})
-    if (back <= size) damages.flip(fmt::format("byte {} from the end", back), size - back, 1);
+    if (back <= size) corruptions.flip(fmt::format("byte {} from the end", back), size - back, 1);
 }
 
 // Removes everything at and below `path`, except for the remaining files and their directories.
-void remove_others(Disk& disk, const std::string& path, const Files& remains) {
+void remove_others(Disk& disk, const std::string& path, const Files& remaining) {
   std::vector<runtime::DirectoryEntry> entries;
   disk.list(path, entries);
-  for (const runtime::DirectoryEntry& entry : entries) remove_others(disk, path + "/" + entry.name, remains);
+  for (const runtime::DirectoryEntry& entry : entries) remove_others(disk, path + "/" + entry.name, remaining);
   const bool is_mount_point = path.rfind('/') == 0;
-  if (!remains.contains(path) && !is_mount_point) disk.remove(path);
+  if (!remaining.contains(path) && !is_mount_point) disk.remove(path);
 }
 
 }  // namespace
@@ -160,65 +160,66 @@ Files copy_files(const Disk& disk, const std::string& path) {
   Files files;
   InodePtr found;
   if (disk.find(path, found) != 0) return files;
-  if (!found->is_directory) files[path] = found->seen;
+  if (!found->is_directory) files[path] = found->cached;
   for (const auto& [name, inode] : found->entries) files.merge(copy_files(disk, path + "/" + name));
   return files;
 }
 
-std::vector<Damage> damages_of_file(const std::string& path, const Bytes& bytes, const Files& older) {
-  FileDamages damages(path, bytes);
-  damages.all.push_back(deletion_of(path));
+std::vector<Corruption> file_corruptions(const std::string& path, const Bytes& bytes, const Files& older) {
+  FileCorruptions corruptions(path, bytes);
+  corruptions.all.push_back(deletion_of(path));
   if (const auto copy = older.find(path); copy != older.end() && !equal(copy->second, bytes))
-    damages.add("older copy", "", [&old = copy->second](Bytes& changed) { changed = old; });
-  if (!bytes.empty()) damages.add("empty", "", [](Bytes& changed) { changed.clear(); });
+    corruptions.add("older copy", "", [&old = copy->second](Bytes& changed) { changed = old; });
+  if (!bytes.empty()) corruptions.add("empty", "", [](Bytes& changed) { changed.clear(); });
   const size_t size = as_text(bytes).find_last_not_of('\0') + 1;  // an open index is preallocated
-  if (size == 0) return std::move(damages.all);
-  damages.zero("all", {0, size});
-  damages.zero("the last sector", {(size - 1) / sector_bytes * sector_bytes, size});
-  damages.shorten("by a byte", size - 1);
-  damages.shorten("by half", size / 2);
+  if (size == 0) return std::move(corruptions.all);
+  corruptions.zero("all", {0, size});
+  corruptions.zero("the last sector", {(size - 1) / sector_bytes * sector_bytes, size});
+  corruptions.shorten("by a byte", size - 1);
+  corruptions.shorten("by half", size / 2);
 
   const bool has_batches = path.ends_with(".log") || path.ends_with(".checkpoint");
   if (const std::vector<Range> batches = has_batches ? batches_of(bytes) : std::vector<Range>(); !batches.empty()) {
-    damage_batch(damages, "last", batches.back());
-    damage_batch(damages, "first", batches.front());
-    damage_batch(damages, "middle", batches[batches.size() / 2]);
+    add_batch_corruptions(corruptions, "last", batches.back());
+    add_batch_corruptions(corruptions, "first", batches.front());
+    add_batch_corruptions(corruptions, "middle", batches[batches.size() / 2]);
   } else if (const std::vector<Range> words = words_of(bytes); !words.empty()) {
-    damage_text(damages, bytes, words);
+    add_text_corruptions(corruptions, bytes, words);
   } else {
-    damage_binary(damages, size);
+    add_binary_corruptions(corruptions, size);
   }
-  return std::move(damages.all);
+  return std::move(corruptions.all);
 }
 
-std::vector<Damage> damages_of_directory(const std::string& path, const Files& older, const Files& foreign) {
-  std::vector<Damage> damages{deletion_of(path)};
+std::vector<Corruption> directory_corruptions(const std::string& path, const Files& older, const Files& foreign) {
+  std::vector<Corruption> corruptions{deletion_of(path)};
   const auto is_inside = [prefix = path + "/"](const auto& file) { return file.first.starts_with(prefix); };
   const auto add_copy = [&](const char* fault, const Files& volume) {
     if (std::ranges::none_of(volume, is_inside)) return;
-    damages.push_back({fault, "", path, [&volume, is_inside](Files& files) {
-                         files.clear();
-                         std::ranges::copy_if(volume, std::inserter(files, files.end()), is_inside);
-                       }});
+    corruptions.push_back({fault, "", path, [&volume, is_inside](Files& files) {
+                             files.clear();
+                             std::ranges::copy_if(volume, std::inserter(files, files.end()), is_inside);
+                           }});
   };
   add_copy("older copy", older);
   add_copy("foreign copy", foreign);
   if (std::ranges::any_of(older, is_inside))
-    damages.push_back({"older copy", "over the newer files", path, [&older, is_inside](Files& files) {
-                         for (const auto& [name, bytes] : older | std::views::filter(is_inside)) files[name] = bytes;
-                       }});
-  return damages;
+    corruptions.push_back({"older copy", "over the newer files", path, [&older, is_inside](Files& files) {
+                             for (const auto& [name, bytes] : older | std::views::filter(is_inside))
+                               files[name] = bytes;
+                           }});
+  return corruptions;
 }
 
-void inflict(const Damage& damage, runtime::simulated::Node& machine) {
+void inject(const Corruption& corruption, runtime::simulated::Node& machine) {
   Disk& disk = machine.disk;
   const int64_t now_ms = machine.is_running() ? machine.environment()->wall_clock_ms() : 0;
   int64_t newest_ms = now_ms;  // used for files that do not exist yet
-  for (const InodePtr& file : disk.every_file()) newest_ms = std::max(newest_ms, file->modified_ms);
-  Files remains = copy_files(disk, damage.path);
-  damage.change(remains);
-  remove_others(disk, damage.path, remains);
-  for (const auto& [path, bytes] : remains) {
+  for (const InodePtr& file : disk.all_files()) newest_ms = std::max(newest_ms, file->modified_ms);
+  Files remaining = copy_files(disk, corruption.path);
+  corruption.change(remaining);
+  remove_others(disk, corruption.path, remaining);
+  for (const auto& [path, bytes] : remaining) {
     InodePtr file;
     MOLDAU_ASSERT(disk.create_directories(path.substr(0, path.rfind('/'))) == 0);
     MOLDAU_ASSERT(disk.open(path, runtime::OpenMode::create, newest_ms, file) == 0);

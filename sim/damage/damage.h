@@ -21,7 +21,7 @@ using Files = std::map<std::string, Bytes>;
 // A copy of the file at `path`, or of all files below it.
 [[nodiscard]] Files copy_files(const runtime::simulated::Disk& disk, const std::string& path);
 
-struct Damage {
+struct Corruption {
   std::string fault;                   // flip, zero, shorten, empty, delete, older copy, foreign copy
   std::string detail;                  // the affected part; may be empty
   std::string path;                    // a file or directory
@@ -30,12 +30,12 @@ struct Damage {
 
 // `older` is an earlier copy of the same volume, and `foreign` is a volume from another cluster. Both may be empty, and
 // must outlive the returned corruptions.
-[[nodiscard]] std::vector<Damage> damages_of_file(const std::string& path, const Bytes& bytes, const Files& older);
-[[nodiscard]] std::vector<Damage> damages_of_directory(const std::string& path, const Files& older,
-                                                       const Files& foreign);
+[[nodiscard]] std::vector<Corruption> file_corruptions(const std::string& path, const Bytes& bytes, const Files& older);
+[[nodiscard]] std::vector<Corruption> directory_corruptions(const std::string& path, const Files& older,
+                                                            const Files& foreign);
 
 // Changes both the page cache and the disk. If the node is running, files change in place and get a new modification
 // time, as if another process wrote them. Otherwise they keep their times, as with bit rot.
-void inflict(const Damage& damage, runtime::simulated::Node& machine);
+void inject(const Corruption& corruption, runtime::simulated::Node& machine);
 
 }  // namespace moldau::sim

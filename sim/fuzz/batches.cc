@@ -16,27 +16,28 @@ static Bytes plain_records(std::string_view kind, int32_t& count) {
     protocol::write_record(writer, 0, offset_delta, as_bytes(count % 2 == 0 ? "a" : "b"), value, headers);
     ++count;
   };
-  protocol::HeadersBuilder soon;
-  soon.add({delivery::deliver_after_header, as_bytes(kind == "times-largest" ? "9223372036854775807" : "1000")});
+  protocol::HeadersBuilder delay_header;
+  delay_header.add(
+      {delivery::deliver_after_header, as_bytes(kind == "times-largest" ? "9223372036854775807" : "1000")});
   if (kind.ends_with("value")) {
-    add(0, Bytes(size_bytes), soon.headers());
+    add(0, Bytes(size_bytes), delay_header.headers());
   } else if (kind.ends_with("headers")) {
     const Bytes empty_headers(is_huge ? size_bytes / 4 : size_bytes);  // two bytes each
     add(0, {}, {empty_headers, static_cast<uint32_t>(empty_headers.size() / 2)});
   } else if (kind.ends_with("records")) {
     while (count < (is_huge ? 1'000'000 : 100'000)) add(count, {});
   } else if (kind.starts_with("times")) {
-    while (count < 20'000) add(count, {}, count % 2 == 0 ? soon.headers() : protocol::RecordHeaders());
+    while (count < 20'000) add(count, {}, count % 2 == 0 ? delay_header.headers() : protocol::RecordHeaders());
   } else {
     const int32_t step = kind == "offsets-repeat" ? 0 : kind == "offsets-leap" ? -400'000'000 : 1;
     while (count < 5)
       add(count == 4 && step < 0 ? INT32_MAX : count * step, as_bytes("value"),
-          count == 2 ? soon.headers() : protocol::RecordHeaders());
+          count == 2 ? delay_header.headers() : protocol::RecordHeaders());
   }
   return writer.take();
 }
 
-Bytes make_batch(std::string_view kind, bool is_transactional, const Values& known, int64_t now_ms,
+Bytes make_batch(std::string_view kind, bool is_transactional, const Values& variables, int64_t now_ms,
                  runtime::simulated::Random& random) {
   protocol::RecordBatchHeader header{.base_offset = Offset(0), .base_timestamp_ms = now_ms, .max_timestamp_ms = now_ms};
   const Bytes records = plain_records(kind, header.count);
@@ -48,8 +49,8 @@ Bytes make_batch(std::string_view kind, bool is_transactional, const Values& kno
   header.attributes = static_cast<int16_t>(codec);
   if (is_transactional) {
     header.attributes |= protocol::transactional_bit;
-    header.producer_id = ProducerId(std::stoll(known.at("producerId")));
-    header.producer_epoch = ProducerEpoch(static_cast<int16_t>(std::stoi(known.at("producerEpoch"))));
+    header.producer_id = ProducerId(std::stoll(variables.at("producerId")));
+    header.producer_epoch = ProducerEpoch(static_cast<int16_t>(std::stoi(variables.at("producerEpoch"))));
     header.base_sequence = 0;
   }
   header.last_offset_delta = header.count - 1;

@@ -16,7 +16,7 @@ inline constexpr std::array extreme_batch_kinds{"value",           "huge-value",
                                                 "times-alternate", "times-largest"};
 
 // `kind` is one of the above; any other value gives a few small records. A transactional batch uses $producerId.
-[[nodiscard]] Bytes make_batch(std::string_view kind, bool is_transactional, const Values& known, int64_t now_ms,
+[[nodiscard]] Bytes make_batch(std::string_view kind, bool is_transactional, const Values& variables, int64_t now_ms,
                                runtime::simulated::Random& random);
 
 }  // namespace moldau::sim::fuzz

@@ -27,7 +27,7 @@ namespace {
 
 struct Round {
   std::string name;  // such as records/plain/3.Fetch/topics.partitions:same
-  const Story* story = nullptr;
+  const Scenario* scenario = nullptr;
   std::string topic;
   const Step* step = nullptr;
   Attack attack;
@@ -38,15 +38,15 @@ struct Options {
   uint32_t every = 1;
   uint32_t part = 0;
   uint64_t seed = 0;
-  bool lists = false;
+  bool list_only = false;
   bool is_verbose = false;
 };
 
 std::vector<Round> all_rounds() {
   std::vector<Round> rounds;
   std::set<const protocol::ApiInfo*> attacked;
-  for (const Story& story : stories())
-    for (const Step& step : story.steps) {
+  for (const Scenario& scenario : scenarios())
+    for (const Step& step : scenario.steps) {
       if (!step.is_attacked) continue;
       attacked.insert(step.api);
       for (const Attack& attack : attacks_on(*step.api)) {
@@ -54,10 +54,10 @@ std::vector<Round> all_rounds() {
         if (attack.kind == "beyond" && step.api->name != "Fetch" && step.api->name != "ShareFetch") continue;
         if (attack.kind == "flood" && attack.path.size() > 2) continue;  // the outer array uses as much memory
         const bool depends_on_topic = attack.path.back()->type->kind == protocol::ValueKind::records;
-        for (const std::string& topic : std::span(story.topics).first(depends_on_topic ? story.topics.size() : 1))
-          rounds.push_back({fmt::format("{}/{}/{}.{}/{}", story.name, topic, &step - story.steps.data() + 1,
+        for (const std::string& topic : std::span(scenario.topics).first(depends_on_topic ? scenario.topics.size() : 1))
+          rounds.push_back({fmt::format("{}/{}/{}.{}/{}", scenario.name, topic, &step - scenario.steps.data() + 1,
                                         step.api->name, attack.name()),
-                            &story, topic, &step, attack});
+                            &scenario, topic, &step, attack});
       }
     }
   for (const protocol::ApiInfo& api : protocol::api_table())
@@ -69,15 +69,16 @@ std::vector<Round> all_rounds() {
 }
 
 // `round` is null if nothing is attacked.
-void play(const Story& story, const Round* round, RequestMaker& maker, WatchedNode& node, const Options& options) {
-  for (const Step& step : story.steps) {
+void run_scenario(const Scenario& scenario, const Round* round, RequestBuilder& builder, MonitoredNode& node,
+                  const Options& options) {
+  for (const Step& step : scenario.steps) {
     const Attack* const attack = round != nullptr && round->step == &step ? &round->attack : nullptr;
-    RequestMaker::Request request = maker.make(step, attack, node.wall_clock_ms());
+    RequestBuilder::Request request = builder.build(step, attack, node.wall_clock_ms());
     std::string outcome = "no response";
     if (attack != nullptr && attack->kind == "flood") {
       node.flood(request.frame, request.listener, 24);
     } else if (const auto response = node.exchange(request.frame, request.listener)) {
-      const auto errors = maker.learn(step, request.version, *response);
+      const auto errors = builder.capture(step, request.version, *response);
       MOLDAU_ASSERT_MSG(errors.has_value(), "a response cannot be decoded");
       outcome = fmt::format("{} bytes {}", response->size(), *errors);
     }
@@ -89,24 +90,24 @@ void play(const Story& story, const Round* round, RequestMaker& maker, WatchedNo
 }
 
 // Runs the round in a forked process, so that each round starts from the same node state.
-bool passes(const Round& round, RequestMaker prepared, WatchedNode& node, const Options& options) {
+bool run_round(const Round& round, RequestBuilder prepared, MonitoredNode& node, const Options& options) {
   if (const pid_t child = fork(); child != 0) {
     int status = 0;
     return waitpid(child, &status, 0) == child && status == 0;
   }
   const rlimit cpu_seconds{300, 300};  // a turn is measured only when it ends
   setrlimit(RLIMIT_CPU, &cpu_seconds);
-  RequestMaker maker(prepared.known,
-                     runtime::MemoryPlan::of(node.memory_limit_bytes, node.shards).max_request_weight_bytes,
-                     options.seed << 32 | crc32c(as_bytes(round.name)));
-  maker.known["topic"] = round.topic;
+  RequestBuilder builder(prepared.variables,
+                         runtime::MemoryPlan::of(node.memory_limit_bytes, node.shards).max_request_weight_bytes,
+                         options.seed << 32 | crc32c(as_bytes(round.name)));
+  builder.variables["topic"] = round.topic;
   if (const metadata::Topic* topic = node.node().broker().replicas.first_shard().image->find_topic(round.topic))
-    maker.known["topicId"] = topic->id.to_string();
-  play(*round.story, &round, maker, node, options);
+    builder.variables["topicId"] = topic->id.to_string();
+  run_scenario(*round.scenario, &round, builder, node, options);
   node.run_for(12'000);  // for timeouts, delivery and compaction
   node.restart();
   node.run_for(500);  // lets the coordinators load
-  play(*round.story, nullptr, maker, node, options);
+  run_scenario(*round.scenario, nullptr, builder, node, options);
   _exit(0);
 }
 
@@ -119,40 +120,41 @@ int run(const Options& options) {
            crc32c(as_bytes(round.name)) % options.every != options.part;
   });
   regfree(&only);
-  if (options.lists) {
+  if (options.list_only) {
     for (const Round& round : rounds) fmt::print("{}\n", round.name);
     return 0;
   }
   set_log_sink([&options](LogLevel, std::string_view line) {
     if (options.is_verbose) fmt::print("    {}\n", line.substr(0, 300));
   });
-  static WatchedNode& node = *new WatchedNode;  // never destroyed, because it is still running
-  RequestMaker maker({{"topic", "plain"},
-                      {"groupId", "group"},
-                      {"member", "member"},
-                      {"instanceId", "instance"},
-                      {"transactionalId", "id"},
-                      {"protocolType", "consumer"},
-                      {"protocolName", "range"},
-                      {"resourceName", "name"},
-                      {"newTopic", "new"},
-                      {"subtopologyId", "0"},
-                      {"brokerId", "2"},
-                      {"features",
-                       "metadata.version|kraft.version|group.version|transaction.version|share.version|streams.version|"
-                       "eligible.leader.replicas.version"},
-                      {"producerId", "0"},
-                      {"producerEpoch", "0"},
-                      {"longText", std::string(4000, 't')}},
-                     0, 0);
-  const std::span<const Step> steps = preparation().steps;
-  play({.steps = {steps.begin(), steps.begin() + 1}}, nullptr, maker, node, options);
-  maker.known["topicId"] = node.node().broker().replicas.first_shard().image->find_topic("plain")->id.to_string();
-  play({.steps = {steps.begin() + 1, steps.end()}}, nullptr, maker, node, options);
+  static MonitoredNode& node = *new MonitoredNode;  // never destroyed, because it is still running
+  RequestBuilder builder(
+      {{"topic", "plain"},
+       {"groupId", "group"},
+       {"member", "member"},
+       {"instanceId", "instance"},
+       {"transactionalId", "id"},
+       {"protocolType", "consumer"},
+       {"protocolName", "range"},
+       {"resourceName", "name"},
+       {"newTopic", "new"},
+       {"subtopologyId", "0"},
+       {"brokerId", "2"},
+       {"features",
+        "metadata.version|kraft.version|group.version|transaction.version|share.version|streams.version|"
+        "eligible.leader.replicas.version"},
+       {"producerId", "0"},
+       {"producerEpoch", "0"},
+       {"longText", std::string(4000, 't')}},
+      0, 0);
+  const std::span<const Step> steps = setup_scenario().steps;
+  run_scenario({.steps = {steps.begin(), steps.begin() + 1}}, nullptr, builder, node, options);
+  builder.variables["topicId"] = node.node().broker().replicas.first_shard().image->find_topic("plain")->id.to_string();
+  run_scenario({.steps = {steps.begin() + 1, steps.end()}}, nullptr, builder, node, options);
   size_t failed = 0;
   for (const Round& round : rounds) {
     if (options.is_verbose) fmt::print("{}\n", round.name);
-    if (passes(round, maker, node, options)) continue;
+    if (run_round(round, builder, node, options)) continue;
     fmt::print("FAILED: fuzz_node --seed {} --verbose --only '^{}$'\n", options.seed, round.name);
     ++failed;
   }
@@ -163,24 +165,24 @@ int run(const Options& options) {
 }  // namespace
 }  // namespace moldau::sim::fuzz
 
-int main(int count, char** words) {
+int main(int argc, char** argv) {
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   moldau::sim::fuzz::Options options;
-  for (int i = 1; i < count; ++i) {
-    const std::string_view word = words[i];
-    const auto number = [&] { return static_cast<uint32_t>(std::strtoul(words[++i], nullptr, 10)); };
-    const bool has_value = i + 1 < count;
-    if (word == "--only" && has_value) {
-      options.only = words[++i];
-    } else if (word == "--every" && has_value) {
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view argument = argv[i];
+    const auto number = [&] { return static_cast<uint32_t>(std::strtoul(argv[++i], nullptr, 10)); };
+    const bool has_value = i + 1 < argc;
+    if (argument == "--only" && has_value) {
+      options.only = argv[++i];
+    } else if (argument == "--every" && has_value) {
       options.every = std::max(number(), 1U);
-    } else if (word == "--part" && has_value) {
+    } else if (argument == "--part" && has_value) {
       options.part = number();
-    } else if (word == "--seed" && has_value) {
+    } else if (argument == "--seed" && has_value) {
       options.seed = number();
-    } else if (word == "--list") {
-      options.lists = true;
-    } else if (word == "--verbose") {
+    } else if (argument == "--list") {
+      options.list_only = true;
+    } else if (argument == "--verbose") {
       options.is_verbose = true;
     } else {
       fmt::print(stderr, "usage: fuzz_node [--only REGEX] [--every N] [--part K] [--seed S] [--list] [--verbose]\n");

@@ -83,13 +83,13 @@ void add_attacks(const ValueType& type, std::vector<const FieldType*>& path, std
 }
 
 // Fills one request.
-struct Filling {
+struct RequestFiller {
   const Step& step;
   const Attack* attack;
   int16_t version;
   size_t attacked_count;  // length of the attacked array
   int64_t now_ms;
-  Values known;
+  Values variables;
   Random random;
   std::vector<const FieldType*> path{};
   size_t position = 0;                     // in the innermost array
@@ -102,9 +102,9 @@ struct Filling {
   [[nodiscard]] bool is_attacked() const { return leads_to_attack() && path.size() == attack->path.size(); }
 
   // The current field's value from the step or the defaults. Cached, because arrays are long.
-  const std::string* given(std::string_view suffix = "") {
+  const std::string* configured_value(std::string_view suffix = "") {
     const FieldType* const parent = path.size() > 1 ? path[path.size() - 2] : nullptr;
-    const auto [found, is_new] = given_.try_emplace({parent, path.back(), suffix.empty()}, nullptr);
+    const auto [found, is_new] = configured_values_.try_emplace({parent, path.back(), suffix.empty()}, nullptr);
     if (!is_new) return found->second;
     const std::string name = fmt::format("{}{}", path.back()->name, suffix);
     for (const Values* values : {&step.values, &default_values()})
@@ -117,17 +117,17 @@ struct Filling {
   void fill(const ValueType& type, void* value, size_t index) {
     if (type.kind == ValueKind::structure) return fill_fields(type, value, index);
     if (type.kind == ValueKind::unknown_tagged_fields) return;
-    const std::string* const text = given();
+    const std::string* const text = configured_value();
     if (type.kind == ValueKind::optional) {
       const bool is_scalar = type.element->kind == ValueKind::string || type.element->kind == ValueKind::bytes;
       if (!leads_to_attack() && text == nullptr && is_scalar) return;
       const bool is_null = !leads_to_attack() && text != nullptr && *text == "null";
-      if (void* inner = type.renew(value, is_null ? 0 : 1)) fill(*type.element, inner, index);
+      if (void* inner = type.reset_elements(value, is_null ? 0 : 1)) fill(*type.element, inner, index);
     } else if (type.kind == ValueKind::array) {
       const bool is_long = is_attacked() && attack->is_on_array;
-      const std::string* const size = given("#");
+      const std::string* const size = configured_value("#");
       const size_t count = is_long ? attacked_count : leads_to_attack() || size == nullptr ? 1 : std::stoul(*size);
-      auto* const elements = static_cast<std::byte*>(type.renew(value, count));
+      auto* const elements = static_cast<std::byte*>(type.reset_elements(value, count));
       for (size_t i = 0; i < count; ++i) {
         position = i;
         fill(*type.element, elements + i * type.element_bytes, is_long && attack->kind != "same" ? i : 0);
@@ -154,25 +154,25 @@ struct Filling {
     }
   }
 
-  void fill_scalar(ValueKind kind, void* value, const std::string* given_text, size_t index) {
-    const bool is_variable = given_text != nullptr && given_text->starts_with('$');
-    const std::string* const text = is_variable ? &known[given_text->substr(1)] : given_text;
+  void fill_scalar(ValueKind kind, void* value, const std::string* configured_text, size_t index) {
+    const bool is_variable = configured_text != nullptr && configured_text->starts_with('$');
+    const std::string* const text = is_variable ? &variables[configured_text->substr(1)] : configured_text;
     if (kind == ValueKind::records) {
-      const std::string wanted = is_attacked() ? attack->kind : text == nullptr ? "plain" : *text;
-      Bytes& batch = batches[wanted];
-      if (batch.empty()) batch = make_batch(wanted, text != nullptr, known, now_ms, random);
+      const std::string batch_kind = is_attacked() ? attack->kind : text == nullptr ? "plain" : *text;
+      Bytes& batch = batches[batch_kind];
+      if (batch.empty()) batch = make_batch(batch_kind, text != nullptr, variables, now_ms, random);
       *static_cast<protocol::Records*>(value) = ByteView(batch);
       return;
     }
     if (text != nullptr && *text != "null") set(kind, value, alternative(*text));
     if (index > 0) vary(kind, value, index);
     // Strings in the structs that enclose the array.
-    const bool is_around = attack != nullptr && attack->kind == "named" && path.size() <= attack->path.size() &&
-                           !is_attacked() && std::equal(path.begin(), path.end() - 1, attack->path.begin());
-    if (is_around && kind == ValueKind::string) static_cast<std::string*>(value)->resize(8000, 'n');
+    const bool is_enclosing = attack != nullptr && attack->kind == "named" && path.size() <= attack->path.size() &&
+                              !is_attacked() && std::equal(path.begin(), path.end() - 1, attack->path.begin());
+    if (is_enclosing && kind == ValueKind::string) static_cast<std::string*>(value)->resize(8000, 'n');
     if (!is_attacked() || attack->is_on_array) return;
     make_extreme(kind, value);
-    if (is_variable) known[given_text->substr(1)] = text_of(kind, value);  // later steps reuse the value
+    if (is_variable) variables[configured_text->substr(1)] = text_of(kind, value);  // later steps reuse the value
   }
 
   [[nodiscard]] std::string alternative(std::string_view text) const {
@@ -220,7 +220,7 @@ struct Filling {
     });
   }
 
-  std::map<std::tuple<const FieldType*, const FieldType*, bool>, const std::string*> given_{};
+  std::map<std::tuple<const FieldType*, const FieldType*, bool>, const std::string*> configured_values_{};
 };
 
 void collect_errors(const ValueType& type, void* value, std::set<std::string_view>& errors) {
@@ -248,28 +248,29 @@ std::vector<Attack> attacks_on(const protocol::ApiInfo& api) {
   return all;
 }
 
-RequestMaker::Request RequestMaker::make(const Step& step, const Attack* attack, int64_t now_ms) {
+RequestBuilder::Request RequestBuilder::build(const Step& step, const Attack* attack, int64_t now_ms) {
   const protocol::ApiInfo& api = *step.api;
   const MessageType& type = type_of(api, MessageKind::request);
   Request request{.listener = api.broker_versions.is_empty() ? Listener::controller : Listener::broker};
-  if (const auto named = step.values.find("listener"); named != step.values.end())
-    request.listener = named->second == "sasl" ? Listener::sasl : Listener::controller;
+  if (const auto listener_value = step.values.find("listener"); listener_value != step.values.end())
+    request.listener = listener_value->second == "sasl" ? Listener::sasl : Listener::controller;
   const protocol::VersionRange served =
       request.listener == Listener::controller ? api.controller_versions : api.broker_versions;
   protocol::VersionRange versions{std::max(served.min, type.valid_versions.min), served.max};
   for (const FieldType* field : attack == nullptr ? std::vector<const FieldType*>() : attack->path)
     if (field->versions.min <= versions.max && field->versions.max >= versions.min)
       versions = {std::max(versions.min, field->versions.min), std::min(versions.max, field->versions.max)};
-  const bool takes_any = attack != nullptr && random_.chance(0.3);
-  request.version = takes_any ? static_cast<int16_t>(random_.between(versions.min, versions.max)) : versions.max;
+  const bool use_random_version = attack != nullptr && random_.chance(0.3);
+  request.version =
+      use_random_version ? static_cast<int16_t>(random_.between(versions.min, versions.max)) : versions.max;
 
   const uint64_t seed = random_.next();
-  Values known_after;
+  Values updated_variables;
   const auto body = [&](size_t count) {
-    Filling filling{step, attack, request.version, count, now_ms, known, Random(seed)};
+    RequestFiller filler{step, attack, request.version, count, now_ms, variables, Random(seed)};
     const std::shared_ptr<void> message = new_message(type);
-    filling.fill(*type.type, message.get(), 0);
-    known_after = filling.known;
+    filler.fill(*type.type, message.get(), 0);
+    updated_variables = filler.variables;
     protocol::Writer writer;
     type.write_fields(writer, message.get(), request.version);
     return writer.take();
@@ -281,9 +282,9 @@ RequestMaker::Request RequestMaker::make(const Step& step, const Attack* attack,
   };
   size_t count = 1;
   if (attack != nullptr && attack->is_on_array) {
-    const size_t of_few = weight(body(10));
-    const size_t of_one = (weight(body(20)) - of_few) / 10 + 8;  // later indexes have more digits
-    count = (max_weight_bytes_ - of_few) / of_one;
+    const size_t base_weight = weight(body(10));
+    const size_t element_weight = (weight(body(20)) - base_weight) / 10 + 8;  // later indexes have more digits
+    count = (max_weight_bytes_ - base_weight) / element_weight;
     if (attack->kind == "beyond") count = std::min<size_t>(count * 40, api.name == "Fetch" ? 200'000 : 100'000);
   }
 
@@ -297,11 +298,11 @@ RequestMaker::Request RequestMaker::make(const Step& step, const Attack* attack,
   writer.raw(body(count));
   writer.patch_int32(0, static_cast<int32_t>(writer.size() - sizeof(int32_t)));
   request.frame = writer.take();
-  known = std::move(known_after);
+  variables = std::move(updated_variables);
   return request;
 }
 
-std::optional<std::string> RequestMaker::learn(const Step& step, int16_t version, ByteView response) {
+std::optional<std::string> RequestBuilder::capture(const Step& step, int16_t version, ByteView response) {
   const MessageType& type = type_of(*step.api, MessageKind::response);
   protocol::Reader reader(response);
   reader.int32();
@@ -309,13 +310,13 @@ std::optional<std::string> RequestMaker::learn(const Step& step, int16_t version
   const std::shared_ptr<void> message = new_message(type);
   type.read_fields(reader, message.get(), version);
   if (reader.failed() || reader.remaining() > 0) return std::nullopt;
-  constexpr std::string_view learned[] = {
+  constexpr std::string_view captured_fields[] = {
       "memberId",         "memberEpoch",    "generationId", "producerId",  "producerEpoch", "sessionId",
       "clientInstanceId", "subscriptionId", "clusterId",    "brokerEpoch", "hmac"};
   for (const FieldType& field : type.type->fields) {
-    if (!field.versions.contains(version) || std::ranges::count(learned, field.name) == 0) continue;
+    if (!field.versions.contains(version) || std::ranges::count(captured_fields, field.name) == 0) continue;
     const std::string text = text_of(field.type->kind, field_in(message.get(), field));
-    if (!text.empty() && text != "-1") known[std::string(field.name)] = text;
+    if (!text.empty() && text != "-1") variables[std::string(field.name)] = text;
   }
   std::set<std::string_view> errors;
   collect_errors(*type.type, message.get(), errors);

@@ -30,11 +30,11 @@ struct Attack {
 // Every attack on every field of the API's request.
 [[nodiscard]] std::vector<Attack> attacks_on(const protocol::ApiInfo& api);
 
-class RequestMaker {
+class RequestBuilder {
  public:
   // `variables` holds the initial value of each `$name`. `max_weight_bytes` is the node's request weight limit.
-  RequestMaker(Values known, size_t max_weight_bytes, uint64_t seed)
-      : known(std::move(known)), max_weight_bytes_(max_weight_bytes), random_(seed) {}
+  RequestBuilder(Values variables, size_t max_weight_bytes, uint64_t seed)
+      : variables(std::move(variables)), max_weight_bytes_(max_weight_bytes), random_(seed) {}
 
   struct Request {
     Bytes frame;  // including the size prefix
@@ -42,12 +42,12 @@ class RequestMaker {
     Listener listener = Listener::broker;
   };
   // `attack` may be null.
-  [[nodiscard]] Request make(const Step& step, const Attack* attack, int64_t now_ms);
+  [[nodiscard]] Request build(const Step& step, const Attack* attack, int64_t now_ms);
   // Captures ids and epochs from a response without its size prefix. Returns its error codes, or null if it cannot be
   // decoded.
-  [[nodiscard]] std::optional<std::string> learn(const Step& step, int16_t version, ByteView response);
+  [[nodiscard]] std::optional<std::string> capture(const Step& step, int16_t version, ByteView response);
 
-  Values known;
+  Values variables;
 
  private:
   size_t max_weight_bytes_;

@@ -31,7 +31,7 @@ constexpr const char* defaults_text = R"(
 
 // Each line is `scenario NAME TOPICS...` or a step; a further indented line continues the previous one. A step in
 // parentheses is not attacked.
-constexpr const char* preparation_text = R"(
+constexpr const char* setup_text = R"(
 scenario preparation plain
   CreateTopics topics.name=plain numPartitions=3 replicationFactor=1 configs#=0
   CreateTopics topics.name=wide numPartitions=100 replicationFactor=1 configs#=0
@@ -57,7 +57,7 @@ scenario preparation plain
   DescribeCluster endpointType=1
 )";
 
-constexpr const char* stories_text = R"(
+constexpr const char* scenarios_text = R"(
 scenario connection wide
   ApiVersions clientSoftwareName=name clientSoftwareVersion=1 clusterId=null
   SaslHandshake mechanism=PLAIN
@@ -231,53 +231,53 @@ scenario quorum __cluster_metadata
   EndQuorumEpoch leaderId=2 leaderEpoch=5
 )";
 
-Values read_values(std::istream& words) {
+Values read_values(std::istream& tokens) {
   Values values;
-  for (std::string word; words >> word;) {
-    const size_t equals = word.find('=');
+  for (std::string token; tokens >> token;) {
+    const size_t equals = token.find('=');
     MOLDAU_ASSERT(equals != std::string::npos);
-    values[word.substr(0, equals)] = word.substr(equals + 1);
+    values[token.substr(0, equals)] = token.substr(equals + 1);
   }
   return values;
 }
 
-std::vector<Story> read_stories(std::string text) {
+std::vector<Scenario> parse_scenarios(std::string text) {
   for (size_t at; (at = text.find("\n    ")) != std::string::npos;) text[at] = ' ';
-  std::vector<Story> all;
+  std::vector<Scenario> all;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
     const bool is_attacked = std::erase(line, '(') + std::erase(line, ')') == 0;
-    std::istringstream words(line);
+    std::istringstream tokens(line);
     std::string first;
-    if (!(words >> first)) continue;
+    if (!(tokens >> first)) continue;
     if (first == "scenario") {
-      words >> all.emplace_back().name;
-      for (std::string topic; words >> topic;) all.back().topics.push_back(topic);
+      tokens >> all.emplace_back().name;
+      for (std::string topic; tokens >> topic;) all.back().topics.push_back(topic);
       continue;
     }
     const auto api = std::ranges::find(protocol::api_table(), first, &protocol::ApiInfo::name);
     MOLDAU_ASSERT(api != protocol::api_table().end());
-    all.back().steps.push_back({&*api, read_values(words), is_attacked});
+    all.back().steps.push_back({&*api, read_values(tokens), is_attacked});
   }
   return all;
 }
 
 }  // namespace
 
-const Story& preparation() {
-  static const Story scenario = read_stories(preparation_text).front();
+const Scenario& setup_scenario() {
+  static const Scenario scenario = parse_scenarios(setup_text).front();
   return scenario;
 }
 
-const std::vector<Story>& stories() {
-  static const std::vector<Story> all = read_stories(stories_text);
+const std::vector<Scenario>& scenarios() {
+  static const std::vector<Scenario> all = parse_scenarios(scenarios_text);
   return all;
 }
 
 const Values& default_values() {
   static const Values values = [] {
-    std::istringstream words(defaults_text);
-    return read_values(words);
+    std::istringstream tokens(defaults_text);
+    return read_values(tokens);
   }();
   return values;
 }

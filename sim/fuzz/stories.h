@@ -25,15 +25,15 @@ struct Step {
   bool is_attacked = true;  // false if the step is attacked in another scenario
 };
 
-struct Story {
+struct Scenario {
   std::string name;
   std::vector<std::string> topics;  // candidates for $topic
   std::vector<Step> steps;
 };
 
 // Creates the resources that the other scenarios need. Runs once, without an attack.
-[[nodiscard]] const Story& preparation();
-[[nodiscard]] const std::vector<Story>& stories();
+[[nodiscard]] const Scenario& setup_scenario();
+[[nodiscard]] const std::vector<Scenario>& scenarios();
 // Values for fields that a step does not set. All other fields keep their schema default, and arrays have one element.
 [[nodiscard]] const Values& default_values();
 

@@ -15,8 +15,8 @@ namespace {
 size_t heap_bytes = 0;
 size_t heap_peak_bytes = 0;
 
-[[noreturn]] void fail_round(std::string_view why) {
-  fmt::print("{}\n", why);
+[[noreturn]] void fail_round(std::string_view reason) {
+  fmt::print("{}\n", reason);
   std::fflush(stdout);
   _exit(1);
 }
@@ -24,8 +24,8 @@ size_t heap_peak_bytes = 0;
 }  // namespace
 
 void* operator new(size_t size) {
-  constexpr size_t hopeless_bytes = size_t{3} << 29;  // fail without waiting for the turn to end
-  if (size > hopeless_bytes - heap_bytes) fail_round("the node used more than 1.5 GiB of memory");
+  constexpr size_t hard_limit_bytes = size_t{3} << 29;  // fail without waiting for the turn to end
+  if (size > hard_limit_bytes - heap_bytes) fail_round("the node used more than 1.5 GiB of memory");
   void* const memory = std::malloc(size);
   heap_bytes += malloc_usable_size(memory);
   heap_peak_bytes = std::max(heap_peak_bytes, heap_bytes);
@@ -47,7 +47,7 @@ using runtime::task;
 
 // One connection must not make the node use more than a third of its limit. With many connections, each shard holds its
 // request budget, the largest holder and the newest request, which are one eighth each (broker::RequestMemory).
-static size_t max_growth_bytes(bool is_flooded) { return WatchedNode::memory_limit_bytes / (is_flooded ? 2 : 3); }
+static size_t max_growth_bytes(bool is_flooded) { return MonitoredNode::memory_limit_bytes / (is_flooded ? 2 : 3); }
 
 static int64_t cpu_us() {
   timespec now{};
@@ -59,17 +59,17 @@ static int64_t cpu_us() {
 // takes hundreds of times as long.
 static int64_t measure_max_turn_us() {
   const size_t weight =
-      runtime::MemoryPlan::of(WatchedNode::memory_limit_bytes, WatchedNode::shards).max_request_weight_bytes;
+      runtime::MemoryPlan::of(MonitoredNode::memory_limit_bytes, MonitoredNode::shards).max_request_weight_bytes;
 #ifdef __OPTIMIZE__
   constexpr int64_t factor = 80;  // the node's cold sources are not optimized
 #else
   constexpr int64_t factor = 15;
 #endif
-  const int64_t began_us = cpu_us();
+  const int64_t start_us = cpu_us();
   std::set<std::string> sorted;
   for (size_t i = 0; i < weight / protocol::min_element_weight_bytes; ++i)
     sorted.insert(std::to_string(i * 7919 % 100'003));
-  return (cpu_us() - began_us) * factor;
+  return (cpu_us() - start_us) * factor;
 }
 
 static metadata::LoadedConfig fuzzed_config() {
@@ -102,28 +102,28 @@ log.cleaner.backoff.ms=5000
   return std::move(*loaded);
 }
 
-WatchedNode::WatchedNode()
+MonitoredNode::MonitoredNode()
     : machine_(world_.add_node("10.0.0.1", shards)),
       client_(world_.add_node("10.0.0.2")),
       max_turn_us_(measure_max_turn_us()) {
   machine_.memory_limit_bytes = memory_limit_bytes;
-  machine_.disk.preallocation_max_bytes = 4096;
+  machine_.disk.max_preallocation_bytes = 4096;
   machine_.disk_faults.slow = 0;
-  world_.turn_us = [this] { return cpu_us() - turn_began_us_; };
+  world_.turn_us = [this] { return cpu_us() - turn_start_us_; };
   world_.off_shard = [this](runtime::Job& work) {
-    const int64_t began_us = cpu_us();
+    const int64_t start_us = cpu_us();
     work();
-    turn_began_us_ += cpu_us() - began_us;
+    turn_start_us_ += cpu_us() - start_us;
   };
   world_.boot(client_, [](runtime::Environment&) -> task<void> { co_await runtime::sleep_ms(INT32_MAX); });
   baseline_bytes_ = heap_bytes;
   boot();
 }
 
-void WatchedNode::boot() {
+void MonitoredNode::boot() {
   world_.boot(machine_, [this](runtime::Environment& environment) -> task<void> {
     node_ = std::make_unique<server::Node>(environment, fuzzed_config());
-    node_->on_fatal = [](const std::string& why) { fail_round("the node hit a fatal error: " + why); };
+    node_->on_fatal = [](const std::string& reason) { fail_round("the node hit a fatal error: " + reason); };
     if (const auto started = co_await node_->start(); !started)
       fail_round("the node failed to start: " + started.error());
     while (!should_stop_) co_await runtime::sleep_ms(500);
@@ -134,7 +134,7 @@ void WatchedNode::boot() {
     fail_round("the node did not become ready");
 }
 
-void WatchedNode::restart() {
+void MonitoredNode::restart() {
   should_stop_ = true;
   if (!run_until([this] { return !machine_.is_running(); }, 600'000)) fail_round("the node did not shut down");
   should_stop_ = false;
@@ -142,24 +142,24 @@ void WatchedNode::restart() {
   boot();
 }
 
-bool WatchedNode::run_until(const std::function<bool()>& done, int64_t limit_ms) {
+bool MonitoredNode::run_until(const std::function<bool()>& done, int64_t limit_ms) {
   const int64_t end_us = world_.now_us() + limit_ms * 1000;
   while (!done()) {
     if (world_.now_us() > end_us) return false;
     heap_peak_bytes = heap_bytes;
-    turn_began_us_ = cpu_us();
+    turn_start_us_ = cpu_us();
     if (!world_.step()) return false;
-    const int64_t turn_us = cpu_us() - turn_began_us_;
-    longest_turn_us_ = std::max(longest_turn_us_, turn_us);
+    const int64_t turn_us = cpu_us() - turn_start_us_;
+    peak_turn_us_ = std::max(peak_turn_us_, turn_us);
     if (turn_us > max_turn_us_)
       fail_round(fmt::format("a turn took {} ms of CPU time; the limit is {} ms", turn_us / 1000, max_turn_us_ / 1000));
-    const size_t others_bytes = baseline_bytes_ + client_bytes_ + flooded_frame_.size();
-    if (heap_peak_bytes <= others_bytes + peak_bytes_) continue;
-    peak_bytes_ = heap_peak_bytes - others_bytes;
+    const size_t overhead_bytes = baseline_bytes_ + client_bytes_ + flooded_frame_.size();
+    if (heap_peak_bytes <= overhead_bytes + peak_bytes_) continue;
+    peak_bytes_ = heap_peak_bytes - overhead_bytes;
     const size_t budget_bytes = max_growth_bytes(!flooded_frame_.empty());
     if (peak_bytes_ <= budget_bytes) continue;
     size_t disk_bytes = 0;
-    for (const auto& file : machine_.disk.every_file()) disk_bytes += file->seen.capacity() + file->kept.capacity();
+    for (const auto& file : machine_.disk.all_files()) disk_bytes += file->cached.capacity() + file->durable.capacity();
     if (peak_bytes_ > budget_bytes + disk_bytes)
       fail_round(fmt::format("the node used {} MiB of memory; the budget is {} MiB", (peak_bytes_ - disk_bytes) >> 20,
                              budget_bytes >> 20));
@@ -167,24 +167,24 @@ bool WatchedNode::run_until(const std::function<bool()>& done, int64_t limit_ms)
   return true;
 }
 
-void WatchedNode::run_for(int64_t duration_ms) {
+void MonitoredNode::run_for(int64_t duration_ms) {
   run_until([] { return false; }, duration_ms);
 }
 
-int64_t WatchedNode::wall_clock_ms() const { return client_.environment()->wall_clock_ms(); }
+int64_t MonitoredNode::wall_clock_ms() const { return client_.environment()->wall_clock_ms(); }
 
-std::string WatchedNode::take_peaks() {
+std::string MonitoredNode::take_peaks() {
   return fmt::format("{} MiB, longest turn {} % of the limit", std::exchange(peak_bytes_, 0) >> 20,
-                     std::exchange(longest_turn_us_, 0) * 100 / max_turn_us_);
+                     std::exchange(peak_turn_us_, 0) * 100 / max_turn_us_);
 }
 
-void WatchedNode::on_client(std::function<task<void>()> work) {
+void MonitoredNode::on_client(std::function<task<void>()> work) {
   client_.environment()->shards().front()->post(
       [this, &kept = client_work_.emplace_back(std::move(work))] { client_tasks_.spawn(kept()); });
 }
 
 // Connects first if `connection` is null.
-task<void> WatchedNode::send(ConnectionPtr& connection, const Bytes& frame, Listener listener) {
+task<void> MonitoredNode::send(ConnectionPtr& connection, const Bytes& frame, Listener listener) {
   if (connection == nullptr) {
     const runtime::Address address{machine_.host, static_cast<uint16_t>(9092 + std::to_underlying(listener))};
     auto connected = co_await client_.environment()->network().connect(address, 1000);
@@ -204,7 +204,7 @@ static task<bool> read_fully(runtime::Connection& connection, MutableByteView in
   co_return true;
 }
 
-std::optional<Bytes> WatchedNode::exchange(const Bytes& frame, Listener listener) {
+std::optional<Bytes> MonitoredNode::exchange(const Bytes& frame, Listener listener) {
   ConnectionPtr& connection = connections_[std::to_underlying(listener)];
   Bytes response(sizeof(int32_t));
   bool is_sent = false;
@@ -232,7 +232,7 @@ std::optional<Bytes> WatchedNode::exchange(const Bytes& frame, Listener listener
   return std::nullopt;
 }
 
-void WatchedNode::flood(Bytes frame, Listener listener, int count) {
+void MonitoredNode::flood(Bytes frame, Listener listener, int count) {
   flooded_frame_ = std::move(frame);
   for (int i = 0; i < count; ++i)
     on_client([this, listener, &connection = flooding_.emplace_back()] {

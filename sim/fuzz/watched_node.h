@@ -16,12 +16,12 @@
 
 namespace moldau::sim::fuzz {
 
-class WatchedNode {
+class MonitoredNode {
  public:
   static constexpr size_t memory_limit_bytes = 512 << 20;
   static constexpr int shards = 2;
 
-  WatchedNode();
+  MonitoredNode();
 
   void restart();
   void run_for(int64_t duration_ms);
@@ -58,8 +58,8 @@ class WatchedNode {
   size_t baseline_bytes_ = 0;
   size_t peak_bytes_ = 0;
   int64_t max_turn_us_ = 0;
-  int64_t turn_began_us_ = 0;
-  int64_t longest_turn_us_ = 0;
+  int64_t turn_start_us_ = 0;
+  int64_t peak_turn_us_ = 0;
 };
 
 }  // namespace moldau::sim::fuzz

@@ -17,7 +17,7 @@ namespace moldau::sim {
 class BlockingClient {
  public:
   explicit BlockingClient(ThreeNodes& nodes) : nodes_(nodes), machine_(nodes.world.add_node("10.0.9.1")) {
-    nodes.world.boot(machine_, [this](runtime::Environment& environment) { return live(environment); });
+    nodes.world.boot(machine_, [this](runtime::Environment& environment) { return run_client(environment); });
     nodes.run_until([this] { return cluster_.has_value(); });
   }
 
@@ -34,8 +34,8 @@ class BlockingClient {
 
   // Sends one request to one broker.
   template <class Response>
-  client::client_result<client::Reply<Response>> ask(int broker, client::AnyRequest request,
-                                                     int16_t max_version = INT16_MAX) {
+  client::client_result<client::DecodedResponse<Response>> send(int broker, client::AnyRequest request,
+                                                                int16_t max_version = INT16_MAX) {
     if (broker < 0) return fail(client::server_error(protocol::ErrorCode::leader_not_available, "the partition"));
     return call(exchange<Response>, broker, std::move(request), max_version);
   }
@@ -43,7 +43,7 @@ class BlockingClient {
   [[nodiscard]] int64_t wall_clock_ms() const { return machine_.environment()->wall_clock_ms(); }
 
  private:
-  runtime::task<void> live(runtime::Environment& environment) {
+  runtime::task<void> run_client(runtime::Environment& environment) {
     client::ClusterOptions options{.bootstrap = {}, .retry_timeout_ms = 500};
     for (const int id : node_ids) options.bootstrap.push_back({nodes_.machine(id).host, 9092});
     options.connection.connect_timeout_ms = 500;
@@ -59,9 +59,10 @@ class BlockingClient {
   }
 
   template <class Response>
-  static runtime::task<client::client_result<client::Reply<Response>>> exchange(client::Cluster& cluster, int broker,
-                                                                                client::AnyRequest request,
-                                                                                int16_t max_version) {
+  static runtime::task<client::client_result<client::DecodedResponse<Response>>> exchange(client::Cluster& cluster,
+                                                                                          int broker,
+                                                                                          client::AnyRequest request,
+                                                                                          int16_t max_version) {
     const client::client_result<client::BrokerPtr> connection = co_await cluster.broker(broker);
     if (!connection) co_return fail(connection.error());
     co_return co_await (*connection)->call<Response>(std::move(request), 0, max_version);

@@ -43,7 +43,8 @@ std::string kind_of(const std::string& path, const Files& files) {
 }  // namespace
 
 std::string Case::name() const {
-  return fmt::format("{}, {}, {}{}{}", owner, kind, damage.fault, damage.detail.empty() ? "" : " ", damage.detail);
+  return fmt::format("{}, {}, {}{}{}", owner, kind, corruption.fault, corruption.detail.empty() ? "" : " ",
+                     corruption.detail);
 }
 
 std::vector<Case> list_cases(const Files& files, const Files& older, const Files& foreign) {
@@ -57,12 +58,12 @@ std::vector<Case> list_cases(const Files& files, const Files& older, const Files
   }
   std::vector<Case> cases;
   for (const std::string& directory : directories)
-    for (Damage& damage : damages_of_directory(directory, older, foreign))
-      cases.push_back({owner_of(directory), directory == volume_path ? "volume" : "directory", std::move(damage)});
+    for (Corruption& corruption : directory_corruptions(directory, older, foreign))
+      cases.push_back({owner_of(directory), directory == volume_path ? "volume" : "directory", std::move(corruption)});
   for (const auto& [key, path] : newest)
-    for (Damage& damage : damages_of_file(path, files.at(path), older))
-      if (key.second != "first .log" || damage.fault != "flip")
-        cases.push_back({key.first, key.second, std::move(damage)});
+    for (Corruption& corruption : file_corruptions(path, files.at(path), older))
+      if (key.second != "first .log" || corruption.fault != "flip")
+        cases.push_back({key.first, key.second, std::move(corruption)});
   return cases;
 }
 

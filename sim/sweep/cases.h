@@ -11,7 +11,7 @@ namespace moldau::sim {
 struct Case {
   std::string owner;  // a topic, or "volume"
   std::string kind;   // the file kind, such as "closed .index" or "directory"
-  Damage damage;
+  Corruption corruption;
 
   // Independent of the situation.
   [[nodiscard]] std::string name() const;

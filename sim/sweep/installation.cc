@@ -15,11 +15,11 @@ namespace moldau::sim {
 using Role = Situation::Role;
 using State = Situation::State;
 
-static int after(int id) { return id % static_cast<int>(node_ids.size()) + 1; }
+static int next_node(int id) { return id % static_cast<int>(node_ids.size()) + 1; }
 
 // --- building history ---
 
-void Installation::prepare(int restarts) {
+void SweepCluster::prepare(int restarts) {
   for (const int id : node_ids) nodes_.start(id);
   await_all();
   ledger_.open();
@@ -41,8 +41,8 @@ void Installation::prepare(int restarts) {
   nodes_.run_for(8 * second_us);
   configure(compacted_topic, {"delete.retention.ms", std::nullopt});
   controller_ = active_controller();
-  leader_ = after(controller_);
-  for (const int id : {after(leader_), leader_}) {
+  leader_ = next_node(controller_);
+  for (const int id : {next_node(leader_), leader_}) {
     make_leader(id);
     write_rounds(2);
   }
@@ -55,7 +55,7 @@ void Installation::prepare(int restarts) {
   nodes_.run_for(second_us / 10);
 }
 
-std::map<int, Files> Installation::retire() {
+std::map<int, Files> SweepCluster::stop_and_copy_volumes() {
   std::map<int, Files> volumes;
   for (const int id : node_ids) {
     nodes_.stop(id);
@@ -66,30 +66,30 @@ std::map<int, Files> Installation::retire() {
 
 // --- operator actions ---
 
-void Installation::configure(const std::string& topic, client::ConfigChange change) {
-  nodes_.insist("a config change",
-                [&] { return problem_of(client_.call(client::alter_topic_configs, topic, {change}, false)); });
+void SweepCluster::configure(const std::string& topic, client::ConfigChange change) {
+  nodes_.retry_until_ok("a config change",
+                        [&] { return problem_of(client_.call(client::alter_topic_configs, topic, {change}, false)); });
 }
 
-void Installation::write_rounds(int count) {
+void SweepCluster::write_rounds(int count) {
   for (int i = 0; i < count; ++i) ledger_.write_round();
 }
 
-void Installation::await_all() {
+void SweepCluster::await_all() {
   for (const int id : node_ids)
-    nodes_.insist("a node to be in sync or report an actionable error",
-                  [&] { return nodes_.stays_out(id) ? "" : nodes_.lag_of(id); });
+    nodes_.retry_until_ok("a node to be in sync or report an actionable error",
+                          [&] { return nodes_.is_out_of_service(id) ? "" : nodes_.out_of_sync_reason(id); });
 }
 
-void Installation::restart(int id) {
+void SweepCluster::restart(int id) {
   nodes_.stop(id);
   nodes_.start(id);
   await_all();
 }
 
-int Installation::active_controller() {
+int SweepCluster::active_controller() {
   int id = -1;
-  nodes_.insist("an active controller", [&] {
+  nodes_.retry_until_ok("an active controller", [&] {
     const auto quorum = client_.call(client::describe_quorum);
     if (quorum) id = quorum->leader_id;
     return problem_of(quorum);
@@ -98,28 +98,29 @@ int Installation::active_controller() {
 }
 
 // Makes the node the leader of every partition.
-void Installation::make_leader(int id) {
-  nodes_.insist("a preferred leader election", [&]() -> std::string {
-    if (nodes_.stays_out(id)) return "";
-    if (std::string lag = nodes_.lag_of(id); !lag.empty()) return lag;
-    std::vector<client::NewReplicas> orders;
+void SweepCluster::make_leader(int id) {
+  nodes_.retry_until_ok("a preferred leader election", [&]() -> std::string {
+    if (nodes_.is_out_of_service(id)) return "";
+    if (std::string lag = nodes_.out_of_sync_reason(id); !lag.empty()) return lag;
+    std::vector<client::NewReplicas> reassignments;
     std::vector<client::TopicPartition> partitions;
     const metadata::MetadataImagePtr image = nodes_.metadata();
     for (const auto& [name, topic] : image->topics_by_name) {
       if (topic->partitions.front().leader == id) continue;
       partitions.push_back({topic->name, 0});
-      orders.push_back({partitions.back(), std::vector{id, after(id), after(after(id))}});
+      reassignments.push_back({partitions.back(), std::vector{id, next_node(id), next_node(next_node(id))}});
     }
     if (partitions.empty()) return "";
-    if (const auto ordered = client_.call(client::reassign, orders); !ordered) return problem_of(ordered);
+    if (const auto reassigned = client_.call(client::reassign, reassignments); !reassigned)
+      return problem_of(reassigned);
     const auto elected = client_.call(client::elect_leaders, client::Election::preferred, partitions);
     return fmt::format("node {} does not lead {} {}", id, partitions.front().topic, problem_of(elected));
   });
 }
 
 // Triggers up to two elections. The node need not win, because it may no longer be able to vote.
-void Installation::make_active_controller(int id) {
-  for (int chance = 0; chance < 2 && !nodes_.stays_out(id); ++chance) {
+void SweepCluster::make_active_controller(int id) {
+  for (int attempt = 0; attempt < 2 && !nodes_.is_out_of_service(id); ++attempt) {
     const int active = active_controller();
     if (active == id) return;
     restart(active);
@@ -128,16 +129,16 @@ void Installation::make_active_controller(int id) {
 
 // --- running a case ---
 
-void Installation::reach(Situation situation) {
+void SweepCluster::enter(Situation situation) {
   situation_ = situation;
-  victim_ = situation.role == Role::follower            ? after(leader_)
+  victim_ = situation.role == Role::follower            ? next_node(leader_)
             : situation.role == Role::active_controller ? controller_
                                                         : leader_;
-  nodes_.suspect(victim_);
-  const auto end = [&](int id) { situation.state == State::killed ? nodes_.kill(id) : nodes_.stop(id); };
+  nodes_.set_victim(victim_);
+  const auto stop_node = [&](int id) { situation.state == State::killed ? nodes_.kill(id) : nodes_.stop(id); };
   if (situation.role == Role::last_to_stop)
-    for (const int id : {after(victim_), after(after(victim_))}) end(id);
-  if (situation.state != State::running) end(victim_);
+    for (const int id : {next_node(victim_), next_node(next_node(victim_))}) stop_node(id);
+  if (situation.state != State::running) stop_node(victim_);
   // A killed node restarts immediately, while it still holds its roles. A stopped node misses some writes.
   if (situation.state != State::stopped || situation.role == Role::last_to_stop) return;
   ledger_.create_topic("meanwhile", 2);
@@ -145,39 +146,40 @@ void Installation::reach(Situation situation) {
 }
 
 // Makes the victim the leader if the cluster considers it eligible, and runs all checks.
-void Installation::examine_victim() {
+void SweepCluster::verify_victim() {
   await_all();
   make_leader(victim_);
-  ledger_.glance();
-  ledger_.repeat_batches();
-  ledger_.work_off();
+  ledger_.spot_check();
+  ledger_.resend_last_batches();
+  ledger_.drain_share_group();
   ledger_.abort_open_transaction();
   ledger_.check_leaders();
   write_rounds(1);
   ledger_.check_replicas();
 }
 
-std::string Installation::suffer(const Damage* damage) {
-  if (damage != nullptr) inflict(*damage, nodes_.machine(victim_));
+std::string SweepCluster::corrupt_and_verify(const Corruption* corruption) {
+  if (corruption != nullptr) inject(*corruption, nodes_.machine(victim_));
   nodes_.start(victim_);
   if (situation_.role == Role::last_to_stop) nodes_.run_for(second_us);
   for (const int id : node_ids) nodes_.start(id);
   if (situation_.state == State::running) {
-    ledger_.glance();
-    examine_victim();
+    ledger_.spot_check();
+    verify_victim();
     // Many files are read only at startup.
-    if (!nodes_.stays_out(victim_)) restart(victim_);
+    if (!nodes_.is_out_of_service(victim_)) restart(victim_);
   }
-  examine_victim();
-  const bool is_of_partition = damage != nullptr && damage->path.contains("-0") && !damage->path.contains("__cluster");
-  if (!is_of_partition) {
+  verify_victim();
+  const bool is_partition_file =
+      corruption != nullptr && corruption->path.contains("-0") && !corruption->path.contains("__cluster");
+  if (!is_partition_file) {
     make_active_controller(victim_);
     write_rounds(1);
     ledger_.check_replicas();
   }
-  nodes_.insist("a reported problem to clear or persist",
-                [&] { return nodes_.stays_out(victim_) ? "" : nodes_.complaint(); });
-  return nodes_.complaint();
+  nodes_.retry_until_ok("a reported problem to clear or persist",
+                        [&] { return nodes_.is_out_of_service(victim_) ? "" : nodes_.reported_problem(); });
+  return nodes_.reported_problem();
 }
 
 }  // namespace moldau::sim

@@ -26,9 +26,9 @@ struct Situation {
   State state;
 };
 
-class Installation {
+class SweepCluster {
  public:
-  Installation(std::string name, uint64_t seed)
+  SweepCluster(std::string name, uint64_t seed)
       : nodes_(seed), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
 
   // Restarts each node `restarts` times along the way, which bumps the epochs.
@@ -36,9 +36,9 @@ class Installation {
 
   [[nodiscard]] runtime::simulated::World& world() { return nodes_.world; }
   // Stops the cluster, and returns the volume of each node.
-  [[nodiscard]] std::map<int, Files> retire();
+  [[nodiscard]] std::map<int, Files> stop_and_copy_volumes();
 
-  void reach(Situation situation);
+  void enter(Situation situation);
   // The node to be corrupted, its current files, and an older copy of them.
   [[nodiscard]] int victim() const { return victim_; }
   [[nodiscard]] Files files() const { return copy_files(nodes_.machine(victim_).disk, volume_path); }
@@ -46,7 +46,7 @@ class Installation {
 
   // Returns the victim's reported problem if it cannot rejoin, or an empty string if it is back in sync. A null
   // `corruption` runs the control case.
-  [[nodiscard]] std::string suffer(const Damage* damage);
+  [[nodiscard]] std::string corrupt_and_verify(const Corruption* corruption);
 
  private:
   void configure(const std::string& topic, client::ConfigChange change);
@@ -56,7 +56,7 @@ class Installation {
   void make_leader(int id);
   void make_active_controller(int id);
   [[nodiscard]] int active_controller();
-  void examine_victim();
+  void verify_victim();
 
   ThreeNodes nodes_;
   BlockingClient client_;

@@ -29,8 +29,8 @@ class Ledger {
   using Configs = std::vector<std::pair<std::string, std::string>>;
 
   // `cluster_name` becomes part of each record value.
-  Ledger(ThreeNodes& nodes, BlockingClient& client, std::string installation)
-      : nodes_(nodes), client_(client), installation_(std::move(installation)) {}
+  Ledger(ThreeNodes& nodes, BlockingClient& client, std::string cluster_name)
+      : nodes_(nodes), client_(client), cluster_name_(std::move(cluster_name)) {}
 
   // --- ledger_writes.cc ---
 
@@ -47,14 +47,14 @@ class Ledger {
   // Applies to the plain topic.
   void delete_records_before(int64_t offset);
   // Resends the last batch of each idempotent producer.
-  void repeat_batches();
+  void resend_last_batches();
   // Fetches and accepts whatever the share group has not accepted yet.
-  void work_off();
+  void drain_share_group();
 
   // --- ledger_checks.cc ---
 
   // Reads each topic from its leader once, stopping at the first error.
-  void glance();
+  void spot_check();
   // Checks the records, the group's committed offset, and ListOffsets results on the leaders.
   void check_leaders();
   // Reads every replica in full, except on a node that is out of service, and compares batches and metadata.
@@ -89,23 +89,24 @@ class Ledger {
   [[nodiscard]] Record new_record(std::string key);
   [[nodiscard]] int64_t send(const Producer& producer, const Batch& batch);
   void write(Producer& producer, const std::string& topic, const std::vector<Record>& records, bool is_visible = true);
-  void end_transaction(bool commits);
+  void end_transaction(bool is_commit);
   [[nodiscard]] std::string fetch_and_accept();
 
   // These return an error message, or an empty string on success.
   [[nodiscard]] std::string read(int broker, const std::string& topic, int64_t from, Batches& batches);
-  [[nodiscard]] std::string look_up(const std::string& topic, int64_t timestamp_ms, int64_t least, int64_t most);
+  [[nodiscard]] std::string look_up(const std::string& topic, int64_t timestamp_ms, int64_t min_offset,
+                                    int64_t max_offset);
   [[nodiscard]] std::string compare_replicas(const std::string& topic);
   [[nodiscard]] std::string compare_metadata() const;
   [[nodiscard]] bool is_replaced(const std::string& topic, int64_t offset) const;
 
   ThreeNodes& nodes_;
   BlockingClient& client_;
-  const std::string installation_;
+  const std::string cluster_name_;
   std::map<std::string, Log> logs_;
   std::map<std::string, Uuid> topic_ids_;
-  Producer steady_;
-  Producer quiet_;
+  Producer active_producer_;
+  Producer idle_producer_;
   Producer transactional_{.transactional_id = "writer"};
   bool is_transaction_open_ = false;
   int rounds_ = 0;

@@ -31,9 +31,8 @@ constexpr int32_t write_timeout_ms = 2000;
 constexpr int16_t produce_by_name_version = 12;  // adds partitions to a transaction implicitly (KIP-890)
 
 template <class Response>
-runtime::task<client::client_result<client::Reply<Response>>> ask_coordinator(client::Cluster& cluster,
-                                                                              std::string transactional_id,
-                                                                              client::AnyRequest request) {
+runtime::task<client::client_result<client::DecodedResponse<Response>>> call_transaction_coordinator(
+    client::Cluster& cluster, std::string transactional_id, client::AnyRequest request) {
   const client::CoordinatorKey key(client::CoordinatorKey::Kind::transaction, std::move(transactional_id));
   co_return co_await cluster.call_coordinator<Response>(key, std::move(request),
                                                         [](const Response& response) { return response.error_code; });
@@ -46,8 +45,8 @@ void Ledger::open() {
   create_topic(transactional_topic, 3);
   create_topic(compacted_topic, 3,
                {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0.01"}, {"delete.retention.ms", "1000"}});
-  for (Producer* producer : {&steady_, &quiet_, &transactional_}) init(*producer);
-  nodes_.insist("the share group", [&] {
+  for (Producer* producer : {&active_producer_, &idle_producer_, &transactional_}) init(*producer);
+  nodes_.retry_until_ok("the share group", [&] {
     return problem_of(client_.call(client::set_share_group_offsets, share_group_name,
                                    {{.partition = {plain_topic, 0}, .offset = 0}}));
   });
@@ -55,10 +54,10 @@ void Ledger::open() {
 
 void Ledger::create_topic(const std::string& name, int16_t replicas, Configs configs) {
   configs.emplace_back("internal.segment.bytes", "1000");
-  nodes_.insist("a new topic", [&]() -> std::string {
-    const auto made = client_.call(client::create_topic,
-                                   {.name = name, .partitions = 1, .replication_factor = replicas, .configs = configs});
-    if (!made && made.error().code != ErrorCode::topic_already_exists) return made.error().message;
+  nodes_.retry_until_ok("a new topic", [&]() -> std::string {
+    const auto created = client_.call(
+        client::create_topic, {.name = name, .partitions = 1, .replication_factor = replicas, .configs = configs});
+    if (!created && created.error().code != ErrorCode::topic_already_exists) return created.error().message;
     const metadata::MetadataImagePtr image = nodes_.metadata();
     if (!image || image->find_topic(name) == nullptr) return "it is not in any node's metadata";
     topic_ids_[name] = image->find_topic(name)->id;
@@ -70,15 +69,15 @@ void Ledger::init(Producer& producer) {
   protocol::InitProducerIdRequest request;
   request.transactional_id = producer.transactional_id;
   request.transaction_timeout_ms = 900'000;
-  nodes_.insist("a producer id", [&] {
+  nodes_.retry_until_ok("a producer id", [&] {
     using Response = protocol::InitProducerIdResponse;
-    const auto reply = producer.transactional_id
-                           ? client_.call(ask_coordinator<Response>, *producer.transactional_id, request)
-                           : client_.ask<Response>(nodes_.leader_of(plain_topic), request);
-    if (!reply) return problem_of(reply);
-    producer.id = reply->message.producer_id;
-    producer.epoch = reply->message.producer_epoch;
-    return problem_of(reply->message.error_code);
+    const auto response = producer.transactional_id ? client_.call(call_transaction_coordinator<Response>,
+                                                                   *producer.transactional_id, request)
+                                                    : client_.send<Response>(nodes_.leader_of(plain_topic), request);
+    if (!response) return problem_of(response);
+    producer.id = response->message.producer_id;
+    producer.epoch = response->message.producer_epoch;
+    return problem_of(response->message.error_code);
   });
 }
 
@@ -86,7 +85,7 @@ void Ledger::init(Producer& producer) {
 
 Ledger::Record Ledger::new_record(std::string key) {
   nodes_.run_for(1000);  // gives each record a unique timestamp
-  return {std::move(key), fmt::format("{} {}", installation_, ++values_), client_.wall_clock_ms()};
+  return {std::move(key), fmt::format("{} {}", cluster_name_, ++values_), client_.wall_clock_ms()};
 }
 
 // Returns the batch's offset.
@@ -99,16 +98,16 @@ int64_t Ledger::send(const Producer& producer, const Batch& batch) {
   topic.name = batch.topic;
   topic.partition_data.emplace_back().records = ByteView(batch.bytes);
   int64_t offset = -1;
-  nodes_.insist("an acknowledgement", [&]() -> std::string {
-    const auto reply =
-        client_.ask<protocol::ProduceResponse>(nodes_.leader_of(batch.topic), request, produce_by_name_version);
-    if (!reply) return fmt::format("{}: {}", batch.topic, problem_of(reply));
-    const auto& answer = reply->message.responses.at(0).partition_responses.at(0);
-    if (answer.error_code == ErrorCode::out_of_order_sequence_number)
-      throw BrokenPromise{fmt::format("producer state lost: {} returned OUT_OF_ORDER_SEQUENCE_NUMBER", batch.topic)};
-    offset = answer.base_offset;
-    return answer.error_code == ErrorCode::none ? ""
-                                                : fmt::format("{}: {}", batch.topic, problem_of(answer.error_code));
+  nodes_.retry_until_ok("an acknowledgement", [&]() -> std::string {
+    const auto response =
+        client_.send<protocol::ProduceResponse>(nodes_.leader_of(batch.topic), request, produce_by_name_version);
+    if (!response) return fmt::format("{}: {}", batch.topic, problem_of(response));
+    const auto& data = response->message.responses.at(0).partition_responses.at(0);
+    if (data.error_code == ErrorCode::out_of_order_sequence_number)
+      throw InvariantViolation{
+          fmt::format("producer state lost: {} returned OUT_OF_ORDER_SEQUENCE_NUMBER", batch.topic)};
+    offset = data.base_offset;
+    return data.error_code == ErrorCode::none ? "" : fmt::format("{}: {}", batch.topic, problem_of(data.error_code));
   });
   return offset;
 }
@@ -129,21 +128,21 @@ void Ledger::write(Producer& producer, const std::string& topic, const std::vect
   // A new coordinator may rewrite a marker. Later reads verify that the gap contains nothing else.
   if (producer.transactional_id) log.end_offset = std::max(log.end_offset, batch.base_offset);
   if (batch.base_offset != log.end_offset)
-    throw BrokenPromise{fmt::format("write acknowledged at a wrong offset: {} instead of {} in {}", batch.base_offset,
-                                    log.end_offset, topic)};
+    throw InvariantViolation{fmt::format("write acknowledged at a wrong offset: {} instead of {} in {}",
+                                         batch.base_offset, log.end_offset, topic)};
   for (const Record& record : records) {
     if (is_visible) log.records[log.end_offset] = record;
     ++log.end_offset;
   }
 }
 
-void Ledger::write_once() { write(quiet_, plain_topic, {new_record("once")}); }
+void Ledger::write_once() { write(idle_producer_, plain_topic, {new_record("once")}); }
 
-void Ledger::repeat_batches() {
-  for (const Producer* producer : {&quiet_, &steady_})
+void Ledger::resend_last_batches() {
+  for (const Producer* producer : {&idle_producer_, &active_producer_})
     for (const auto& [topic, batch] : producer->last_batches)
       if (const int64_t offset = send(*producer, batch); offset != batch.base_offset)
-        throw BrokenPromise{
+        throw InvariantViolation{
             fmt::format("retried batch was duplicated: at offsets {} and {} of {}", batch.base_offset, offset, topic)};
 }
 
@@ -153,9 +152,9 @@ void Ledger::delete_records_before(int64_t offset) {
   auto& topic = request.topics.emplace_back();
   topic.name = plain_topic;
   topic.partitions.emplace_back().offset = offset;
-  nodes_.insist("DeleteRecords to succeed", [&] {
-    const auto reply = client_.ask<protocol::DeleteRecordsResponse>(nodes_.leader_of(plain_topic), request);
-    return reply ? problem_of(reply->message.topics.at(0).partitions.at(0).error_code) : problem_of(reply);
+  nodes_.retry_until_ok("DeleteRecords to succeed", [&] {
+    const auto response = client_.send<protocol::DeleteRecordsResponse>(nodes_.leader_of(plain_topic), request);
+    return response ? problem_of(response->message.topics.at(0).partitions.at(0).error_code) : problem_of(response);
   });
   Log& log = logs_[plain_topic];
   log.start_offset = offset;
@@ -173,17 +172,18 @@ void Ledger::abort_open_transaction() {
   if (is_transaction_open_) end_transaction(false);
 }
 
-void Ledger::end_transaction(bool commits) {
+void Ledger::end_transaction(bool is_commit) {
   protocol::EndTxnRequest request;
   request.transactional_id = *transactional_.transactional_id;
   request.producer_id = transactional_.id;
   request.producer_epoch = transactional_.epoch;
-  request.committed = commits;
-  nodes_.insist("EndTxn to succeed", [&] {
-    const auto reply = client_.call(ask_coordinator<protocol::EndTxnResponse>, request.transactional_id, request);
-    if (!reply) return problem_of(reply);
-    transactional_.epoch = reply->message.producer_epoch;
-    return problem_of(reply->message.error_code);
+  request.committed = is_commit;
+  nodes_.retry_until_ok("EndTxn to succeed", [&] {
+    const auto response =
+        client_.call(call_transaction_coordinator<protocol::EndTxnResponse>, request.transactional_id, request);
+    if (!response) return problem_of(response);
+    transactional_.epoch = response->message.producer_epoch;
+    return problem_of(response->message.error_code);
   });
   transactional_.sequences.clear();
   is_transaction_open_ = false;
@@ -202,7 +202,7 @@ std::string Ledger::fetch_and_accept() {
   fetch.max_records = fetch.batch_size = 500;
   fetch.topics.emplace_back().topic_id = topic_ids_.at(plain_topic);
   fetch.topics.back().partitions.emplace_back();
-  const auto fetched = client_.ask<protocol::ShareFetchResponse>(leader, fetch);
+  const auto fetched = client_.send<protocol::ShareFetchResponse>(leader, fetch);
   if (!fetched) return problem_of(fetched);
   if (fetched->message.error_code != ErrorCode::none) return problem_of(fetched->message.error_code);
 
@@ -217,9 +217,9 @@ std::string Ledger::fetch_and_accept() {
     problem = problem_of(topic.partitions.at(0).error_code);
     for (const auto& range : topic.partitions.at(0).acquired_records) {
       if (range.first_offset < accepted_until_)
-        throw BrokenPromise{fmt::format("accepted record was redelivered: offset {}", range.first_offset)};
+        throw InvariantViolation{fmt::format("accepted record was redelivered: offset {}", range.first_offset)};
       if (range.first_offset > delivered_until_)
-        throw BrokenPromise{fmt::format("the share group skipped a record: offset {}", delivered_until_)};
+        throw InvariantViolation{fmt::format("the share group skipped a record: offset {}", delivered_until_)};
       delivered_until_ = std::max(delivered_until_, range.last_offset + 1);
       auto& batch = accepted.emplace_back();
       batch.first_offset = range.first_offset;
@@ -227,42 +227,42 @@ std::string Ledger::fetch_and_accept() {
       batch.acknowledge_types = {1};
     }
   }
-  const auto answered = client_.ask<protocol::ShareAcknowledgeResponse>(leader, accept);
-  return answered ? problem : problem_of(answered);
+  const auto acknowledged = client_.send<protocol::ShareAcknowledgeResponse>(leader, accept);
+  return acknowledged ? problem : problem_of(acknowledged);
 }
 
-void Ledger::work_off() {
+void Ledger::drain_share_group() {
   const int64_t end = logs_[plain_topic].end_offset;
-  nodes_.insist("the share group's progress", [&]() -> std::string {
+  nodes_.retry_until_ok("the share group's progress", [&]() -> std::string {
     if (std::string problem = fetch_and_accept(); !problem.empty()) return problem;
     if (delivered_until_ < end) return fmt::format("offset {} has not been delivered", delivered_until_);
     const auto offsets = client_.call(client::share_group_offsets, share_group_name);
     if (!offsets) return problem_of(offsets);
-    return offsets->size() == 1 && offsets->front().left == 0 ? "" : "its persisted state still shows lag";
+    return offsets->size() == 1 && offsets->front().lag == 0 ? "" : "its persisted state still shows lag";
   });
   accepted_until_ = end;
 }
 
 void Ledger::write_round() {
   const int round = ++rounds_;
-  write(steady_, plain_topic, {new_record("a"), new_record("b"), new_record("c")});
-  write(steady_, plain_topic, {new_record("d")});
+  write(active_producer_, plain_topic, {new_record("a"), new_record("b"), new_record("c")});
+  write(active_producer_, plain_topic, {new_record("d")});
   // One key stays, one is replaced in each round, and one is deleted two rounds later.
   std::vector<Record> changes{new_record(fmt::format("kept-{}", round)), new_record("replaced"),
                               new_record(fmt::format("deleted-{}", round)),
                               new_record(fmt::format("deleted-{}", round - 2))};
   changes.back().value.reset();
-  write(steady_, compacted_topic, changes);
+  write(active_producer_, compacted_topic, changes);
   if (!is_transaction_open_) leave_transaction_open();
   abort_open_transaction();
   write(transactional_, transactional_topic, {new_record("committed"), new_record("committed")});
   end_transaction(true);
   committed_offset_ = logs_[plain_topic].end_offset;
-  nodes_.insist("an offset commit", [&] {
+  nodes_.retry_until_ok("an offset commit", [&] {
     return problem_of(client_.call(client::commit_offsets, group_name,
                                    {{.partition = {plain_topic, 0}, .offset = committed_offset_}}, {}));
   });
-  work_off();
+  drain_share_group();
 }
 
 }  // namespace moldau::sim

@@ -42,9 +42,9 @@ constexpr int case_limit_seconds = 30;  // CPU time
 struct Settings {
   std::string only;
   size_t every = 0;
-  bool lists = false;
+  bool list_only = false;
   bool is_verbose = false;
-  bool traces = false;
+  bool is_tracing = false;
 };
 
 [[noreturn]] void usage() {
@@ -55,16 +55,16 @@ struct Settings {
 Settings parse(int argc, char** argv) {
   Settings settings;
   for (int i = 1; i < argc; ++i) {
-    const std::string word = argv[i];
-    if (word == "--list")
-      settings.lists = true;
-    else if (word == "--verbose")
+    const std::string argument = argv[i];
+    if (argument == "--list")
+      settings.list_only = true;
+    else if (argument == "--verbose")
       settings.is_verbose = true;
-    else if (word == "--trace")
-      settings.traces = true;
-    else if (word == "--only" && i + 1 < argc)
+    else if (argument == "--trace")
+      settings.is_tracing = true;
+    else if (argument == "--only" && i + 1 < argc)
       settings.only = argv[++i];
-    else if (word == "--every" && i + 1 < argc)
+    else if (argument == "--every" && i + 1 < argc)
       settings.every = std::strtoull(argv[++i], nullptr, 10);
     else
       usage();
@@ -86,30 +86,30 @@ std::string in_child(const std::function<std::string()>& work) {
     dup2(ends[1], STDERR_FILENO);  // a failed assertion's message is part of the result
     try {
       std::fputs(work().c_str(), stderr);
-    } catch (const BrokenPromise& broken) {
-      fmt::print(stderr, "fails: {}", broken.what);
+    } catch (const InvariantViolation& violation) {
+      fmt::print(stderr, "fails: {}", violation.what);
     }
     std::fflush(stdout);
     _exit(0);
   }
   close(ends[1]);
-  std::string said;
+  std::string output;
   char buffer[4096];
-  for (ssize_t n = 0; (n = read(ends[0], buffer, sizeof buffer)) > 0;) said.append(buffer, static_cast<size_t>(n));
+  for (ssize_t n = 0; (n = read(ends[0], buffer, sizeof buffer)) > 0;) output.append(buffer, static_cast<size_t>(n));
   close(ends[0]);
   int status = 0;
   waitpid(child, &status, 0);
-  if (status == 0) return said;
-  const char* how = WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "exit";
-  return fmt::format("fails: the process terminated: {}: {}", how, said.substr(0, said.find('\n')));
+  if (status == 0) return output;
+  const char* cause = WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "exit";
+  return fmt::format("fails: the process terminated: {}: {}", cause, output.substr(0, output.find('\n')));
 }
 
 void trace(runtime::simulated::World& world) {
   world.set_trace_sink([](std::string line) { fmt::print("{}\n", line); });
   set_log_level(LogLevel::info);
   set_log_sink([&world](LogLevel, std::string_view line) {
-    const runtime::simulated::Node* of = world.current_node();
-    fmt::print("{:>12} log {}: {}\n", world.now_us(), of == nullptr ? "" : of->host, line);
+    const runtime::simulated::Node* node = world.current_node();
+    fmt::print("{:>12} log {}: {}\n", world.now_us(), node == nullptr ? "" : node->host, line);
     std::fflush(stdout);  // an assertion may follow
   });
 }
@@ -119,12 +119,12 @@ void trace(runtime::simulated::World& world) {
 // Counts outcomes, by kind of file and fault.
 class Table {
  public:
-  enum Outcome : uint8_t { in_sync, stays_out, fails };
+  enum Outcome : uint8_t { in_sync, out_of_service, failed };
 
-  static std::string line(const Case& tried, Outcome outcome) {
-    const std::string of = tried.owner == "__cluster_metadata" ? "metadata log: " : "partition: ";
-    return fmt::format("{}{}{}\t{}\n", static_cast<int>(outcome), tried.owner == "volume" ? "" : of, tried.kind,
-                       tried.damage.fault);
+  static std::string line(const Case& test_case, Outcome outcome) {
+    const std::string prefix = test_case.owner == "__cluster_metadata" ? "metadata log: " : "partition: ";
+    return fmt::format("{}{}{}\t{}\n", static_cast<int>(outcome), test_case.owner == "volume" ? "" : prefix,
+                       test_case.kind, test_case.corruption.fault);
   }
   void add(std::string_view lines) {
     for (const auto part : std::views::split(lines, '\n')) {
@@ -146,7 +146,7 @@ class Table {
       for (const char* fault : faults) fmt::print(" {} |", cell(row[fault]));
       fmt::print("\n");
     }
-    fmt::print("\nsweep: {} in sync, {} out, {} failed\n", total[in_sync], total[stays_out], total[fails]);
+    fmt::print("\nsweep: {} in sync, {} out, {} failed\n", total[in_sync], total[out_of_service], total[failed]);
   }
 
   using Counts = std::array<int, 3>;
@@ -156,8 +156,8 @@ class Table {
   static std::string cell(const Counts& counts) {
     std::vector<std::string> parts;
     if (counts[in_sync] > 0) parts.push_back(fmt::format("{} in sync", counts[in_sync]));
-    if (counts[stays_out] > 0) parts.push_back(fmt::format("{} out", counts[stays_out]));
-    if (counts[fails] > 0) parts.push_back(fmt::format("**{} failed**", counts[fails]));
+    if (counts[out_of_service] > 0) parts.push_back(fmt::format("{} out", counts[out_of_service]));
+    if (counts[failed] > 0) parts.push_back(fmt::format("**{} failed**", counts[failed]));
     return fmt::format("{}", fmt::join(parts, ", "));
   }
 
@@ -166,72 +166,72 @@ class Table {
 
 // --- the sweep ---
 
-std::string run_case(Installation& installation, const Case& tried, const Settings& settings) {
+std::string run_case(SweepCluster& cluster, const Case& test_case, const Settings& settings) {
   const itimerval limit{.it_value = {.tv_sec = case_limit_seconds}};
   setitimer(ITIMER_PROF, &limit, nullptr);
-  if (settings.traces) {
-    fmt::print("corrupting node {} at {}\n", installation.victim(), tried.damage.path);
-    trace(installation.world());
+  if (settings.is_tracing) {
+    fmt::print("corrupting node {} at {}\n", cluster.victim(), test_case.corruption.path);
+    trace(cluster.world());
   }
-  const std::string complaint = installation.suffer(tried.damage.path.empty() ? nullptr : &tried.damage);
-  return complaint.empty() ? "in sync" : "out: " + complaint;
+  const std::string problem =
+      cluster.corrupt_and_verify(test_case.corruption.path.empty() ? nullptr : &test_case.corruption);
+  return problem.empty() ? "in sync" : "out: " + problem;
 }
 
 // Directory-level corruptions are few and depend heavily on the situation, so they are sampled more densely.
 bool is_sampled(const Case& candidate, size_t situation, size_t every) {
-  if (candidate.damage.path.empty()) return true;
+  if (candidate.corruption.path.empty()) return true;
   if (candidate.kind == "directory" || candidate.kind == "volume") every = std::max<size_t>(every / situations, 1);
   return (crc32c(as_bytes(candidate.name())) + situation) % every == 0;
 }
 
 // Returns a line of the table for each case.
-std::string run_situation(Installation& installation, size_t number, const std::map<int, Files>& foreign,
+std::string run_situation(SweepCluster& cluster, size_t number, const std::map<int, Files>& foreign,
                           const Settings& settings) {
   regex_t only;
   if (regcomp(&only, settings.only.c_str(), REG_EXTENDED | REG_NOSUB) != 0) usage();
   const size_t role = number / std::size(state_names);
   const size_t state = number % std::size(state_names);
-  installation.reach({static_cast<Situation::Role>(role), static_cast<Situation::State>(state)});
-  std::vector<Case> cases =
-      list_cases(installation.files(), installation.older_files(), foreign.at(installation.victim()));
+  cluster.enter({static_cast<Situation::Role>(role), static_cast<Situation::State>(state)});
+  std::vector<Case> cases = list_cases(cluster.files(), cluster.older_files(), foreign.at(cluster.victim()));
   cases.insert(cases.begin(), {"volume", "nothing", {.fault = "no damage"}});
 
   std::string lines;
-  for (const Case& each : cases) {
-    const std::string name = fmt::format("{}, {}: {}", role_names[role], state_names[state], each.name());
-    if (!is_sampled(each, number, settings.every) || regexec(&only, name.c_str(), 0, nullptr, 0) != 0) continue;
-    if (settings.lists) {
+  for (const Case& test_case : cases) {
+    const std::string name = fmt::format("{}, {}: {}", role_names[role], state_names[state], test_case.name());
+    if (!is_sampled(test_case, number, settings.every) || regexec(&only, name.c_str(), 0, nullptr, 0) != 0) continue;
+    if (settings.list_only) {
       fmt::print("{}\n", name);
       continue;
     }
-    const std::string said = in_child([&] { return run_case(installation, each, settings); });
-    const auto outcome = said == "in sync"           ? Table::in_sync
-                         : said.starts_with("out: ") ? Table::stays_out
-                                                     : Table::fails;
-    if (outcome == Table::fails || settings.is_verbose) fmt::print("{} => {}\n", name, said);
-    lines += Table::line(each, outcome);
+    const std::string output = in_child([&] { return run_case(cluster, test_case, settings); });
+    const auto outcome = output == "in sync"           ? Table::in_sync
+                         : output.starts_with("out: ") ? Table::out_of_service
+                                                       : Table::failed;
+    if (outcome == Table::failed || settings.is_verbose) fmt::print("{} => {}\n", name, output);
+    lines += Table::line(test_case, outcome);
   }
   return lines;
 }
 
 int sweep(const Settings& settings) {
   set_log_level(LogLevel::off);
-  Installation& other = *new Installation("foreign", 2);
-  Installation& installation = *new Installation("own", 1);
-  if (settings.traces && settings.only.empty()) trace(installation.world());
-  installation.prepare(1);
+  SweepCluster& other = *new SweepCluster("foreign", 2);
+  SweepCluster& cluster = *new SweepCluster("own", 1);
+  if (settings.is_tracing && settings.only.empty()) trace(cluster.world());
+  cluster.prepare(1);
   other.prepare(3);  // it has the same addresses, and higher epochs
-  const std::map<int, Files> foreign = other.retire();
+  const std::map<int, Files> foreign = other.stop_and_copy_volumes();
   Table table;
   for (size_t number = 0; number < situations; ++number) {
-    const std::string lines = in_child([&] { return run_situation(installation, number, foreign, settings); });
-    if (lines.starts_with("fails: ")) throw BrokenPromise{lines};
+    const std::string lines = in_child([&] { return run_situation(cluster, number, foreign, settings); });
+    if (lines.starts_with("fails: ")) throw InvariantViolation{lines};
     table.add(lines);
   }
-  if (settings.lists) return 0;
+  if (settings.list_only) return 0;
   table.print();
-  if (table.total[Table::fails] > 0) fmt::print("reproduce a case with: ./dev sim --sweep --only 'NAME$' --trace\n");
-  return table.total[Table::fails] == 0 && table.total != Table::Counts{} ? 0 : 1;
+  if (table.total[Table::failed] > 0) fmt::print("reproduce a case with: ./dev sim --sweep --only 'NAME$' --trace\n");
+  return table.total[Table::failed] == 0 && table.total != Table::Counts{} ? 0 : 1;
 }
 
 }  // namespace
@@ -240,8 +240,8 @@ int sweep(const Settings& settings) {
 int main(int argc, char** argv) {
   try {
     return moldau::sim::sweep(moldau::sim::parse(argc, argv));
-  } catch (const moldau::sim::BrokenPromise& broken) {
-    fmt::print("setup failed before any corruption: {}\n", broken.what);
+  } catch (const moldau::sim::InvariantViolation& violation) {
+    fmt::print("setup failed before any corruption: {}\n", violation.what);
     return 1;
   }
 }

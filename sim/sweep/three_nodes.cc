@@ -13,8 +13,8 @@ namespace moldau::sim {
 namespace {
 
 constexpr uint64_t index_max_bytes = 1200;
-constexpr int64_t watch_every_us = 2000;
-constexpr int64_t lasting_complaint_us = 15 * second_us;
+constexpr int64_t check_interval_us = 2000;
+constexpr int64_t persistent_problem_us = 15 * second_us;
 
 // Uses small files and short intervals. All durability-related configs keep their defaults.
 metadata::LoadedConfig config_of(int id) {
@@ -32,12 +32,12 @@ metadata::LoadedConfig config_of(int id) {
       "log.retention.check.interval.ms=5000\nlog.segment.delete.delay.ms=500\n",
       id, volume_path, index_max_bytes);
   auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = properties});
-  if (!loaded) throw BrokenPromise{fmt::format("invalid configuration: {}", loaded.error())};
+  if (!loaded) throw InvariantViolation{fmt::format("invalid configuration: {}", loaded.error())};
   return std::move(*loaded);
 }
 
 // Progress messages, such as "the node is opening its logs", are not actionable.
-bool is_advice(const std::string& obstacle) { return !obstacle.starts_with("the node is ") || obstacle.contains(':'); }
+bool is_actionable(const std::string& reason) { return !reason.starts_with("the node is ") || reason.contains(':'); }
 
 bool is_ever_compacted(const std::string& path) {
   return path.contains("/compacted-") || (path.contains("/__") && !path.contains("/__cluster_metadata-"));
@@ -60,7 +60,7 @@ bool is_replaced_by_snapshot(const runtime::simulated::Disk& disk, const std::st
 
 ThreeNodes::ThreeNodes(uint64_t seed) : world(seed) {
   for (const int id : node_ids) members_.push_back({&world.add_node(fmt::format("10.0.0.{}", id)), config_of(id), {}});
-  for (const int id : node_ids) machine(id).disk.preallocation_max_bytes = index_max_bytes;
+  for (const int id : node_ids) machine(id).disk.max_preallocation_bytes = index_max_bytes;
 }
 
 // --- processes ---
@@ -68,13 +68,13 @@ ThreeNodes::ThreeNodes(uint64_t seed) : world(seed) {
 runtime::task<void> ThreeNodes::serve(runtime::Environment& environment, const Member& member, Process& process) {
   const auto node = std::make_unique<server::Node>(environment, member.config);
   process.node = node.get();
-  node->on_fatal = [&process](const std::string& why) {
-    process.failure = why;
-    process.node->give_up_start();
+  node->on_fatal = [&process](const std::string& reason) {
+    process.failure = reason;
+    process.node->abort_startup();
   };
   const auto started = co_await node->start();
-  if (!started && process.failure.empty() && !process.is_asked_to_stop) process.failure = started.error();
-  while (process.failure.empty() && !process.is_asked_to_stop) co_await runtime::sleep_ms(100);
+  if (!started && process.failure.empty() && !process.stop_requested) process.failure = started.error();
+  while (process.failure.empty() && !process.stop_requested) co_await runtime::sleep_ms(100);
   co_await node->stop();
   process.node = nullptr;
 }
@@ -90,9 +90,9 @@ void ThreeNodes::start(int id) {
 
 void ThreeNodes::stop(int id) {
   // A victim that fails during shutdown is restarted, so repeat the request.
-  insist("a clean shutdown", [&] {
-    member(id).process->is_asked_to_stop = true;
-    if (node(id) != nullptr && !node(id)->is_ready()) node(id)->give_up_start();
+  retry_until_ok("a clean shutdown", [&] {
+    member(id).process->stop_requested = true;
+    if (node(id) != nullptr && !node(id)->is_ready()) node(id)->abort_startup();
     return machine(id).is_running() ? fmt::format("node {} is still running", id) : "";
   });
 }
@@ -103,83 +103,84 @@ server::Node* ThreeNodes::node(int id) const { return machine(id).is_running() ?
 
 // --- monitoring ---
 
-void ThreeNodes::suspect(int id) {
-  suspect_ = id;
-  for (const int sound : node_ids)
-    for (const std::string& path : machine(sound).disk.files(volume_path)) {
+void ThreeNodes::set_victim(int id) {
+  victim_ = id;
+  for (const int other_id : node_ids)
+    for (const std::string& path : machine(other_id).disk.files(volume_path)) {
       runtime::simulated::InodePtr file;
-      if (sound != id && path.ends_with(".log") && machine(sound).disk.find(path, file) == 0)
-        committed_.push_back({sound, path, file, file->seen.size()});
+      if (other_id != id && path.ends_with(".log") && machine(other_id).disk.find(path, file) == 0)
+        committed_.push_back({other_id, path, file, file->cached.size()});
     }
 }
 
 void ThreeNodes::check_segments() const {
   for (const Segment& segment : committed_) {
     runtime::simulated::InodePtr file;
-    const bool is_there = machine(segment.id).disk.find(segment.path, file) == 0 && file == segment.file;
-    if (!is_there && !is_ever_compacted(segment.path) &&
-        !is_replaced_by_snapshot(machine(segment.id).disk, segment.path))
-      throw BrokenPromise{
+    const bool exists = machine(segment.id).disk.find(segment.path, file) == 0 && file == segment.file;
+    if (!exists && !is_ever_compacted(segment.path) && !is_replaced_by_snapshot(machine(segment.id).disk, segment.path))
+      throw InvariantViolation{
           fmt::format("a healthy node discarded committed data: node {} removed {}", segment.id, segment.path)};
   }
 }
 
-void ThreeNodes::watch_sound_nodes() const {
+void ThreeNodes::check_healthy_nodes() const {
   for (const int id : node_ids)
-    if (const auto& process = member(id).process; id != suspect_ && process && !process->failure.empty())
-      throw BrokenPromise{fmt::format("healthy node {} failed: {}", id, process->failure)};
+    if (const auto& process = member(id).process; id != victim_ && process && !process->failure.empty())
+      throw InvariantViolation{fmt::format("healthy node {} failed: {}", id, process->failure)};
   for (const Segment& segment : committed_)
-    if (segment.file->seen.size() < segment.size_bytes)
-      throw BrokenPromise{
+    if (segment.file->cached.size() < segment.size_bytes)
+      throw InvariantViolation{
           fmt::format("a healthy node discarded committed data: node {} truncated {} from {} to {} bytes", segment.id,
-                      segment.path, segment.size_bytes, segment.file->seen.size())};
+                      segment.path, segment.size_bytes, segment.file->cached.size())};
 }
 
-void ThreeNodes::watch_suspect() {
-  const Process& process = *member(suspect_).process;
-  complaint_ = process.failure;
-  if (const server::Node* running = node(suspect_); running != nullptr && complaint_.empty()) {
-    complaint_ = fmt::format("{}", fmt::join(running->problems(), "; "));
-    if (!running->is_ready() && is_advice(running->obstacle())) complaint_ = running->obstacle();
+void ThreeNodes::check_victim() {
+  const Process& process = *member(victim_).process;
+  reported_problem_ = process.failure;
+  if (const server::Node* running = node(victim_); running != nullptr && reported_problem_.empty()) {
+    reported_problem_ = fmt::format("{}", fmt::join(running->problems(), "; "));
+    if (!running->is_ready() && is_actionable(running->not_ready_reason()))
+      reported_problem_ = running->not_ready_reason();
   }
-  if (complaint_.empty()) content_us_ = world.now_us();
-  if (machine(suspect_).is_running() || process.failure.empty() || restarts_left_ == 0) return;
+  if (reported_problem_.empty()) last_healthy_us_ = world.now_us();
+  if (machine(victim_).is_running() || process.failure.empty() || restarts_left_ == 0) return;
   --restarts_left_;
-  start(suspect_);
+  start(victim_);
 }
 
-bool ThreeNodes::stays_out(int id) const {
-  if (id != suspect_ || complaint_.empty()) return false;
-  return machine(id).is_running() ? world.now_us() - content_us_ > lasting_complaint_us : restarts_left_ == 0;
+bool ThreeNodes::is_out_of_service(int id) const {
+  if (id != victim_ || reported_problem_.empty()) return false;
+  return machine(id).is_running() ? world.now_us() - last_healthy_us_ > persistent_problem_us : restarts_left_ == 0;
 }
 
 // --- time ---
 
 void ThreeNodes::run_until(const std::function<bool()>& done) {
-  const int64_t deadline_us = world.now_us() + 2 * patience_us;
+  const int64_t deadline_us = world.now_us() + 2 * step_timeout_us;
   while (!done()) {
-    if (!world.step() || world.now_us() > deadline_us) throw BrokenPromise{"a request hung"};
-    if (world.now_us() < watched_us_ + watch_every_us) continue;
-    watched_us_ = world.now_us();
-    watch_sound_nodes();
-    if (suspect_ != 0) watch_suspect();
+    if (!world.step() || world.now_us() > deadline_us) throw InvariantViolation{"a request hung"};
+    if (world.now_us() < last_check_us_ + check_interval_us) continue;
+    last_check_us_ = world.now_us();
+    check_healthy_nodes();
+    if (victim_ != 0) check_victim();
   }
 }
 
 void ThreeNodes::run_for(int64_t duration_us) {
-  bool is_over = false;
-  world.after(duration_us, [&is_over] { is_over = true; });
-  run_until([&] { return is_over; });
+  bool has_elapsed = false;
+  world.after(duration_us, [&has_elapsed] { has_elapsed = true; });
+  run_until([&] { return has_elapsed; });
 }
 
-void ThreeNodes::insist(std::string_view goal, const std::function<std::string()>& attempt) {
-  const int64_t deadline_us = world.now_us() + patience_us;
-  for (int64_t pause_us = 20'000;; pause_us = std::min(2 * pause_us, second_us / 2)) {
-    const std::string obstacle = attempt();
-    if (obstacle.empty()) return;
-    world.trace("waiting for", fmt::format("{}: {}", goal, obstacle));
-    if (world.now_us() > deadline_us) throw BrokenPromise{fmt::format("timed out waiting for {}: {}", goal, obstacle)};
-    run_for(pause_us);
+void ThreeNodes::retry_until_ok(std::string_view goal, const std::function<std::string()>& attempt) {
+  const int64_t deadline_us = world.now_us() + step_timeout_us;
+  for (int64_t backoff_us = 20'000;; backoff_us = std::min(2 * backoff_us, second_us / 2)) {
+    const std::string reason = attempt();
+    if (reason.empty()) return;
+    world.trace("waiting for", fmt::format("{}: {}", goal, reason));
+    if (world.now_us() > deadline_us)
+      throw InvariantViolation{fmt::format("timed out waiting for {}: {}", goal, reason)};
+    run_for(backoff_us);
   }
 }
 
@@ -192,7 +193,7 @@ metadata::MetadataImagePtr ThreeNodes::metadata(int id) const {
 metadata::MetadataImagePtr ThreeNodes::metadata() const {
   metadata::MetadataImagePtr newest;
   for (const int id : node_ids)
-    if (auto image = metadata(id); id != suspect_ && image && (!newest || image->offset > newest->offset))
+    if (auto image = metadata(id); id != victim_ && image && (!newest || image->offset > newest->offset))
       newest = std::move(image);
   return newest;
 }
@@ -203,9 +204,9 @@ int ThreeNodes::leader_of(std::string_view topic) const {
   return found == nullptr ? metadata::no_leader : found->partitions.front().leader;
 }
 
-std::string ThreeNodes::lag_of(int id) const {
+std::string ThreeNodes::out_of_sync_reason(int id) const {
   if (node(id) == nullptr) return fmt::format("node {} is down", id);
-  if (!node(id)->is_ready()) return fmt::format("node {} is not ready: {}", id, node(id)->obstacle());
+  if (!node(id)->is_ready()) return fmt::format("node {} is not ready: {}", id, node(id)->not_ready_reason());
   const metadata::MetadataImagePtr image = metadata();
   if (!image || !image->is_active(id) || image->find_broker(id)->epoch != node(id)->broker().replicas.broker_epoch)
     return fmt::format("node {} is fenced", id);

@@ -24,10 +24,10 @@ namespace moldau::sim {
 inline constexpr std::array node_ids{1, 2, 3};
 inline constexpr const char* volume_path = "/data";
 inline constexpr int64_t second_us = 1'000'000;
-inline constexpr int64_t patience_us = 45 * second_us;  // limit for any expected event
+inline constexpr int64_t step_timeout_us = 45 * second_us;  // limit for any expected event
 
 // Thrown, outside all coroutines, when the cluster violates a guarantee. The world must not run afterward.
-struct BrokenPromise {
+struct InvariantViolation {
   std::string what;
 };
 
@@ -46,14 +46,14 @@ class ThreeNodes {
 
   // From now on only this node may fail, and it is restarted up to twice. The others must keep their current records,
   // all of which must be committed.
-  void suspect(int id);
+  void set_victim(int id);
   // Throws if a healthy node has removed a segment with such records. Truncations are detected while the world runs.
   void check_segments() const;
 
   void run_until(const std::function<bool()>& done);
   void run_for(int64_t duration_us);
   // Retries `attempt` until it returns an empty error message. Throws on timeout.
-  void insist(std::string_view goal, const std::function<std::string()>& attempt);
+  void retry_until_ok(std::string_view goal, const std::function<std::string()>& attempt);
 
   // The latest metadata on this node, or on any healthy node; null if there is none.
   [[nodiscard]] metadata::MetadataImagePtr metadata(int id) const;
@@ -61,17 +61,17 @@ class ThreeNodes {
   // The leader of the topic's only partition according to the healthy nodes; -1 if there is none.
   [[nodiscard]] int leader_of(std::string_view topic) const;
   // Why the node's current process is not serving or not in every ISR; empty if it is fully in sync.
-  [[nodiscard]] std::string lag_of(int id) const;
+  [[nodiscard]] std::string out_of_sync_reason(int id) const;
   // The problem that the victim currently reports to its operator: a fatal error or a health check message. Empty if
   // none.
-  [[nodiscard]] const std::string& complaint() const { return complaint_; }
+  [[nodiscard]] const std::string& reported_problem() const { return reported_problem_; }
   // Whether this node is the victim and has either failed permanently or reported a problem for a long time.
-  [[nodiscard]] bool stays_out(int id) const;
+  [[nodiscard]] bool is_out_of_service(int id) const;
 
  private:
   struct Process {
     server::Node* node = nullptr;  // null when not running
-    bool is_asked_to_stop = false;
+    bool stop_requested = false;
     std::string failure;  // the fatal error, if any
   };
   struct Member {
@@ -89,16 +89,16 @@ class ThreeNodes {
   [[nodiscard]] const Member& member(int id) const { return members_.at(static_cast<size_t>(id - 1)); }
   [[nodiscard]] server::Node* node(int id) const;
   static runtime::task<void> serve(runtime::Environment& environment, const Member& member, Process& process);
-  void watch_sound_nodes() const;
-  void watch_suspect();
+  void check_healthy_nodes() const;
+  void check_victim();
 
   std::vector<Member> members_;
-  int suspect_ = 0;
+  int victim_ = 0;
   int restarts_left_ = 2;
-  std::string complaint_;
-  int64_t content_us_ = 0;  // when the victim last reported no problem
+  std::string reported_problem_;
+  int64_t last_healthy_us_ = 0;  // when the victim last reported no problem
   std::vector<Segment> committed_;
-  int64_t watched_us_ = 0;
+  int64_t last_check_us_ = 0;
 };
 
 }  // namespace moldau::sim

@@ -14,9 +14,9 @@ using ::testing::Not;
 struct FakeNode : MetricsSource {
   MetricRegistry registry;
   Readiness state{.is_ready = true};
-  Detail asked{};
+  Detail requested_detail{};
   std::vector<MetricFamily> collect(Detail detail) override {
-    asked = detail;
+    requested_detail = detail;
     return registry.collect();
   }
   Readiness readiness() override { return state; }
@@ -65,28 +65,28 @@ TEST(ProcessMetrics, include_memory_open_files_and_the_build) {
 TEST(HttpResponses, health_readiness_and_metrics_have_their_own_paths) {
   FakeNode node;
   node.registry.counter("moldau_x_total", "X.").add(1);
-  EXPECT_EQ(answer_http("GET", "/health", node, "1").status, 200);
-  EXPECT_EQ(answer_http("GET", "/ready", node, "1").status, 200);
+  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").status, 200);
+  EXPECT_EQ(handle_http_request("GET", "/ready", node, "1").status, 200);
   node.state = {.is_ready = false, .reason = "loading partition 3 of 9"};
-  const HttpAnswer not_ready = answer_http("GET", "/ready?verbose", node, "1");
+  const HttpResponse not_ready = handle_http_request("GET", "/ready?verbose", node, "1");
   EXPECT_EQ(not_ready.status, 503);
   EXPECT_THAT(not_ready.body, HasSubstr("loading partition 3 of 9"));
-  EXPECT_EQ(answer_http("GET", "/health", node, "1").status, 200) << "a node that is still loading is healthy";
-  EXPECT_THAT(answer_http("GET", "/metrics", node, "1").body, HasSubstr("moldau_x_total 1\n"));
-  EXPECT_EQ(answer_http("GET", "/metricsx", node, "1").status, 404);
-  EXPECT_EQ(answer_http("POST", "/metrics", node, "1").status, 405);
+  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").status, 200) << "a node that is still loading is healthy";
+  EXPECT_THAT(handle_http_request("GET", "/metrics", node, "1").body, HasSubstr("moldau_x_total 1\n"));
+  EXPECT_EQ(handle_http_request("GET", "/metricsx", node, "1").status, 404);
+  EXPECT_EQ(handle_http_request("POST", "/metrics", node, "1").status, 405);
   node.failed = {"shard 2 hangs"};
-  EXPECT_EQ(answer_http("GET", "/health", node, "1").status, 503);
-  EXPECT_EQ(answer_http("GET", "/health", node, "1").body, "failed: shard 2 hangs\n");
+  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").status, 503);
+  EXPECT_EQ(handle_http_request("GET", "/health", node, "1").body, "failed: shard 2 hangs\n");
 }
 
 TEST(HttpResponses, scrape_can_select_topic_or_partition_granularity) {
   FakeNode node;
-  for (const auto& [target, detail] : {std::pair{"/metrics", Detail::suitable},
+  for (const auto& [target, detail] : {std::pair{"/metrics", Detail::automatic},
                                        {"/metrics?by=topic", Detail::topics},
                                        {"/metrics?by=partition", Detail::partitions}}) {
-    EXPECT_EQ(answer_http("GET", target, node, "1").status, 200);
-    EXPECT_EQ(node.asked, detail) << target;
+    EXPECT_EQ(handle_http_request("GET", target, node, "1").status, 200);
+    EXPECT_EQ(node.requested_detail, detail) << target;
   }
 }
 

@@ -10,9 +10,10 @@ static bool has_too_many_bytes(std::span<const ConnectionLoad> connections) {
   std::set<const void*> counted;
   size_t total = 0;
   size_t largest = 0;
-  for (const ConnectionLoad& one : connections) {
-    if (one.shared_body == nullptr || counted.insert(one.shared_body).second) total += one.body_bytes;
-    largest = std::max(largest, one.body_bytes);
+  for (const ConnectionLoad& connection : connections) {
+    if (connection.shared_body == nullptr || counted.insert(connection.shared_body).second)
+      total += connection.body_bytes;
+    largest = std::max(largest, connection.body_bytes);
   }
   return total - largest > max_http_body_bytes;
 }
@@ -20,16 +21,18 @@ static bool has_too_many_bytes(std::span<const ConnectionLoad> connections) {
 std::optional<size_t> choose_eviction(std::span<const ConnectionLoad> connections) {
   const bool are_too_many = connections.size() > max_http_connections;
   if (!are_too_many && !has_too_many_bytes(connections)) return std::nullopt;
-  const auto load_of = [are_too_many](const ConnectionLoad& one) { return are_too_many ? 1 : one.body_bytes; };
+  const auto load_of = [are_too_many](const ConnectionLoad& connection) {
+    return are_too_many ? 1 : connection.body_bytes;
+  };
   std::map<IpAddress, size_t> loads;
-  for (const ConnectionLoad& one : connections) loads[one.peer] += load_of(one);
-  std::optional<size_t> chosen;
+  for (const ConnectionLoad& connection : connections) loads[connection.peer] += load_of(connection);
+  std::optional<size_t> victim;
   for (size_t i = 0; i < connections.size(); ++i) {
-    const ConnectionLoad& one = connections[i];
-    if (one.is_protected || load_of(one) == 0) continue;
-    if (!chosen || loads[one.peer] > loads[connections[*chosen].peer]) chosen = i;
+    const ConnectionLoad& connection = connections[i];
+    if (connection.is_protected || load_of(connection) == 0) continue;
+    if (!victim || loads[connection.peer] > loads[connections[*victim].peer]) victim = i;
   }
-  return chosen;
+  return victim;
 }
 
 }  // namespace moldau::admin

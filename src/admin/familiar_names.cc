@@ -9,15 +9,15 @@ namespace moldau::admin {
 
 namespace {
 
-struct FamiliarName {
-  std::string_view own;
-  std::string_view familiar;
-  std::string_view own_label = {};  // renamed to `alias_label`; empty if no label is renamed
-  std::string_view familiar_label = {};
+struct MetricAlias {
+  std::string_view source;
+  std::string_view alias;
+  std::string_view source_label = {};  // renamed to `alias_label`; empty if no label is renamed
+  std::string_view alias_label = {};
   bool is_by_topic = false;  // aggregate by topic, and add a series with the total of all topics
 };
 
-constexpr FamiliarName names[] = {
+constexpr MetricAlias metric_aliases[] = {
     {"moldau_partition_records_total", "kafka_server_brokertopicmetrics_messagesin_total", {}, {}, true},
     {"moldau_partition_received_bytes_total", "kafka_server_brokertopicmetrics_bytesin_total", {}, {}, true},
     {"moldau_partition_sent_bytes_total", "kafka_server_brokertopicmetrics_bytesout_total", {}, {}, true},
@@ -46,17 +46,17 @@ constexpr FamiliarName names[] = {
 
 }  // namespace
 
-void add_familiar_names(std::vector<MetricFamily>& families) {
+void add_metric_aliases(std::vector<MetricFamily>& families) {
   std::vector<MetricFamily> added;
-  for (const FamiliarName& name : names) {
-    const auto found = std::ranges::find(families, name.own, &MetricFamily::name);
+  for (const MetricAlias& name : metric_aliases) {
+    const auto found = std::ranges::find(families, name.source, &MetricFamily::name);
     if (found == families.end()) continue;
     MetricFamily& copy = added.emplace_back(*found);
-    copy.name = name.familiar;
+    copy.name = name.alias;
     if (!copy.name.ends_with("_total")) copy.kind = MetricKind::gauge;  // as the JMX exporter reports it
     for (MetricSample& sample : copy.samples)
       for (auto& [label, value] : sample.labels)
-        if (label == name.own_label) label = name.familiar_label;
+        if (label == name.source_label) label = name.alias_label;
     if (name.is_by_topic) {
       sum_partitions(copy);
       double sum = 0;

@@ -9,6 +9,6 @@
 namespace moldau::admin {
 
 // Adds a renamed copy of each family that has an alias.
-void add_familiar_names(std::vector<MetricFamily>& families);
+void add_metric_aliases(std::vector<MetricFamily>& families);
 
 }  // namespace moldau::admin

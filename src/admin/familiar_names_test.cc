@@ -15,7 +15,7 @@ TEST(MetricAliases, are_copies_with_labels_that_dashboards_expect) {
        .help = "Bytes of the heap.",
        .kind = MetricKind::gauge,
        .samples = {{.value = 1}}}};
-  add_familiar_names(families);
+  add_metric_aliases(families);
   ASSERT_EQ(families.size(), 3u);
   EXPECT_EQ(families[0].samples[0].labels[0].first, "group");
   EXPECT_EQ(families[2].name, "kafka_consumergroup_lag");
@@ -31,7 +31,7 @@ TEST(MetricAliases, report_records_per_topic_and_in_total_like_kafka) {
                                       .samples = {{.labels = {{"topic", "orders"}, {"partition", "0"}}, .value = 7},
                                                   {.labels = {{"topic", "orders"}, {"partition", "1"}}, .value = 1},
                                                   {.labels = {{"topic", "clicks"}, {"partition", "0"}}, .value = 4}}}};
-  add_familiar_names(families);
+  add_metric_aliases(families);
   const MetricFamily& records = families.at(1);
   EXPECT_EQ(records.name, "kafka_server_brokertopicmetrics_messagesin_total");
   ASSERT_EQ(records.samples.size(), 3u);

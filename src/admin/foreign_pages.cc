@@ -4,14 +4,14 @@
 
 namespace moldau::admin {
 
-HttpAnswer error_response(const HttpRequest& request, int status, std::string_view message, std::string_view advice) {
+HttpResponse error_response(const HttpRequest& request, int status, std::string_view message, std::string_view advice) {
   if (!request.is_for_api()) return {.status = status, .body = fmt::format("error: {}\n{}.\n", message, advice)};
   return {.status = status,
           .content_type = "application/json",
           .body = fmt::format(R"({{"error":"{}","advice":"{}"}})", message, advice)};
 }
 
-std::optional<HttpAnswer> reject_foreign_page(const HttpRequest& request, const HostNames& names) {
+std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& names) {
   // With DNS rebinding, a page resolves its own host name to this node and becomes same-origin. API requests are always
   // checked, so the API does not depend on browser detection.
   const bool is_known_host = names.contains(request.host) || parse_ip_address(request.host);
@@ -25,8 +25,8 @@ std::optional<HttpAnswer> reject_foreign_page(const HttpRequest& request, const 
     return error_response(request, 403, "cross-origin requests are not allowed", "Open the URL directly in a new tab");
 
   const bool is_typed_url = request.fetch_site == "none";
-  const bool needs_header = !request.only_reads() || (request.is_from_browser && !is_typed_url);
-  if (request.is_for_api() && needs_header && !request.has_page_header)
+  const bool needs_header = !request.is_read_only() || (request.is_from_browser && !is_typed_url);
+  if (request.is_for_api() && needs_header && !request.has_csrf_header)
     return error_response(request, 403, "the X-Moldau header is missing", "Send X-Moldau: 1 with each request");
   return std::nullopt;
 }

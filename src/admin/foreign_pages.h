@@ -17,10 +17,10 @@ namespace moldau::admin {
 using HostNames = std::set<std::string, std::less<>>;
 
 // Returns an error response if the request may come from another origin: 421 for an unknown Host header, otherwise 403.
-[[nodiscard]] std::optional<HttpAnswer> reject_foreign_page(const HttpRequest& request, const HostNames& names);
+[[nodiscard]] std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& names);
 
 // Builds an error response: JSON under /api/, otherwise plain text. `message` and `advice` must not need JSON escaping.
-[[nodiscard]] HttpAnswer error_response(const HttpRequest& request, int status, std::string_view message,
-                                        std::string_view advice);
+[[nodiscard]] HttpResponse error_response(const HttpRequest& request, int status, std::string_view message,
+                                          std::string_view advice);
 
 }  // namespace moldau::admin

@@ -6,7 +6,7 @@
 
 namespace moldau::admin {
 
-bool is_for_programs(std::string_view target) {
+bool is_monitoring_path(std::string_view target) {
   const std::string_view path = target.substr(0, target.find('?'));
   return path == "/health" || path == "/ready" || path == "/metrics";
 }
@@ -15,19 +15,19 @@ std::optional<Detail> scrape_detail(std::string_view method, std::string_view ta
   if ((method != "GET" && method != "HEAD") || target.substr(0, target.find('?')) != "/metrics") return std::nullopt;
   if (target.ends_with("?by=partition")) return Detail::partitions;
   if (target.ends_with("?by=topic")) return Detail::topics;
-  return Detail::suitable;
+  return Detail::automatic;
 }
 
-HttpAnswer answer_http(std::string_view method, std::string_view target, MetricsSource& source,
-                       std::string_view version) {
+HttpResponse handle_http_request(std::string_view method, std::string_view target, MetricsSource& source,
+                                 std::string_view version) {
   if (method != "GET" && method != "HEAD") return {.status = 405, .body = "Only GET and HEAD are supported.\n"};
   const std::string_view path = target.substr(0, target.find('?'));
   if (path == "/health") {
     const std::vector<std::string> failures = source.failures();
-    HttpAnswer answer = failures.empty() ? HttpAnswer{.body = "ok\n"} : HttpAnswer{.status = 503};
-    for (const std::string& failure : failures) answer.body += "failed: " + failure + "\n";
-    for (const std::string& problem : source.problems()) answer.body += "problem: " + problem + "\n";
-    return answer;
+    HttpResponse response = failures.empty() ? HttpResponse{.body = "ok\n"} : HttpResponse{.status = 503};
+    for (const std::string& failure : failures) response.body += "failed: " + failure + "\n";
+    for (const std::string& problem : source.problems()) response.body += "problem: " + problem + "\n";
+    return response;
   }
   if (path == "/ready") {
     const MetricsSource::Readiness readiness = source.readiness();
@@ -37,7 +37,7 @@ HttpAnswer answer_http(std::string_view method, std::string_view target, Metrics
   if (const auto detail = scrape_detail(method, target)) {
     std::vector<MetricFamily> families = source.collect(*detail);
     merge_metrics(families, process_metrics(version));
-    add_familiar_names(families);
+    add_metric_aliases(families);
     return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(families)};
   }
   return {.status = 404, .body = "Not found. Available paths: /health, /ready, /metrics.\n"};

@@ -11,7 +11,7 @@
 
 namespace moldau::admin {
 
-struct HttpAnswer {
+struct HttpResponse {
   int status = 200;
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
@@ -19,14 +19,14 @@ struct HttpAnswer {
 };
 
 // Whether the target is /health, /ready or /metrics.
-[[nodiscard]] bool is_for_programs(std::string_view target);
+[[nodiscard]] bool is_monitoring_path(std::string_view target);
 // The level of detail requested by a /metrics request; null for any other request.
 [[nodiscard]] std::optional<Detail> scrape_detail(std::string_view method, std::string_view target);
 
 // /health returns 200, or 503 with a line for each failure; then a line for each problem that an operator should fix.
 // /ready returns 200 while the node serves clients, otherwise 503 and the reason. /metrics returns all metrics, which
 // may take seconds. Other paths return 404 with a list of these three, and methods other than GET and HEAD return 405.
-[[nodiscard]] HttpAnswer answer_http(std::string_view method, std::string_view target, MetricsSource& source,
-                                     std::string_view version);
+[[nodiscard]] HttpResponse handle_http_request(std::string_view method, std::string_view target, MetricsSource& source,
+                                               std::string_view version);
 
 }  // namespace moldau::admin

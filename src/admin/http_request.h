@@ -16,7 +16,7 @@ struct HttpRequest {
   std::string cookie;  // the Cookie header
   std::string body;
 
-  bool has_page_header = false;  // X-Moldau, which a page cannot set on a cross-origin request
+  bool has_csrf_header = false;  // X-Moldau, which a page cannot set on a cross-origin request
   bool is_from_browser = false;  // inferred from browser-only headers, not all of which a script can remove
   // Sec-Fetch-Site and Sec-Fetch-Dest (W3C Fetch Metadata). Without TLS, browsers send them only to loopback.
   std::string fetch_site;
@@ -25,11 +25,11 @@ struct HttpRequest {
   IpAddress local_address;    // the address on which the request arrived
   bool is_loopback = false;   // both ends of the connection are loopback addresses
   bool is_forwarded = false;  // the request has a proxy forwarding header
-  std::stop_token cancelled;  // triggered when the client disconnects
+  std::stop_token canceled;   // triggered when the client disconnects
 
   [[nodiscard]] std::string_view path() const { return std::string_view(target).substr(0, target.find('?')); }
   [[nodiscard]] bool is_for_api() const { return target.starts_with("/api/"); }
-  [[nodiscard]] bool only_reads() const { return method == "GET" || method == "HEAD"; }
+  [[nodiscard]] bool is_read_only() const { return method == "GET" || method == "HEAD"; }
   [[nodiscard]] bool is_local() const { return is_loopback && !is_forwarded; }
 };
 

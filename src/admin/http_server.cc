@@ -42,26 +42,26 @@ bool is_loopback(const IpAddress& address) {
 }
 
 // "Name:9644" -> "name", "[::1]:9644" -> "::1"
-std::string host_in(std::string_view header) {
+std::string parse_host(std::string_view header) {
   if (header.starts_with('[')) return lower_case(header.substr(1, header.find(']') - 1));
   return lower_case(header.substr(0, header.find(':')));
 }
 
-HttpRequest describe(http::request<http::string_body>& message, const IpAddress& peer, const IpAddress& local) {
-  const auto text = [&message](const char* name) { return std::string(message[name]); };
+HttpRequest to_http_request(http::request<http::string_body>& message, const IpAddress& peer, const IpAddress& local) {
+  const auto header = [&message](const char* name) { return std::string(message[name]); };
   const auto has_any = [&message](std::initializer_list<const char*> names) {
     return std::ranges::any_of(names, [&message](const char* name) { return message.count(name) > 0; });
   };
   return {.method = std::string(message.method_string()),
           .target = std::string(message.target()),
-          .host = host_in(text("Host")),
-          .cookie = text("Cookie"),
+          .host = parse_host(header("Host")),
+          .cookie = header("Cookie"),
           .body = std::move(message.body()),
-          .has_page_header = has_any({"X-Moldau"}),
+          .has_csrf_header = has_any({"X-Moldau"}),
           .is_from_browser = has_any({"Accept-Language", "Origin", "Referer", "Sec-Fetch-Site"}) ||
-                             text("User-Agent").starts_with("Mozilla/"),
-          .fetch_site = text("Sec-Fetch-Site"),
-          .fetch_destination = text("Sec-Fetch-Dest"),
+                             header("User-Agent").starts_with("Mozilla/"),
+          .fetch_site = header("Sec-Fetch-Site"),
+          .fetch_destination = header("Sec-Fetch-Dest"),
           .local_address = local,
           // A service mesh sidecar forwards remote requests from a loopback address to the pod's address, so check both
           // ends.
@@ -72,23 +72,23 @@ HttpRequest describe(http::request<http::string_body>& message, const IpAddress&
 class Session;
 
 // State shared by a server's sessions. Used only on the I/O thread.
-struct Shared {
+struct ServerState {
   MetricsSource& source;
   std::string version;
-  Pages* pages = nullptr;
+  PageHandler* pages = nullptr;
   HostNames names;
   std::function<void()> on_scrape;
   std::vector<Session*> sessions;  // open sessions, oldest first
 
   // Evicts connections other than `exempt` until the limits are met.
-  void enforce_limits(const Session& kept);
+  void enforce_limits(const Session& exempt);
   [[nodiscard]] bool has_room_for_page_request(size_t body_bytes) const;
 };
 
 // One connection. Owned by its pending I/O operation or by the handler that is preparing its response.
 class Session : public std::enable_shared_from_this<Session> {
  public:
-  Session(tcp::socket socket, Shared& shared) : stream_(std::move(socket)), shared_(shared) {
+  Session(tcp::socket socket, ServerState& shared) : stream_(std::move(socket)), shared_(shared) {
     beast::error_code ignored;
     load.peer = address_of(stream_.socket().remote_endpoint(ignored));
     shared_.sessions.push_back(this);
@@ -121,24 +121,24 @@ class Session : public std::enable_shared_from_this<Session> {
   }
 
   // All scrapes served by one collection share `response`.
-  void write(std::shared_ptr<const HttpAnswer> answer) {
+  void write(std::shared_ptr<const HttpResponse> response) {
     if (!is_open()) return;
-    answer_ = std::move(answer);
-    load = {.peer = load.peer, .body_bytes = answer_->body.size(), .shared_body = answer_.get()};
+    payload_ = std::move(response);
+    load = {.peer = load.peer, .body_bytes = payload_->body.size(), .shared_body = payload_.get()};
     shared_.enforce_limits(*this);
-    response_.result(static_cast<http::status>(answer_->status));
+    response_.result(static_cast<http::status>(payload_->status));
     response_.version(11);
-    response_.set(http::field::content_type, answer_->content_type);
+    response_.set(http::field::content_type, payload_->content_type);
     response_.set(http::field::cache_control, "no-store");
     response_.set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; base-uri 'none'");
     response_.set("Cross-Origin-Resource-Policy", "same-origin");
     response_.set("X-Content-Type-Options", "nosniff");
     response_.set("Referrer-Policy", "no-referrer");
-    for (const auto& [name, value] : answer_->headers) response_.set(name, value);
-    if (answer_->status == 405) response_.set(http::field::allow, "GET, HEAD");
+    for (const auto& [name, value] : payload_->headers) response_.set(name, value);
+    if (payload_->status == 405) response_.set(http::field::allow, "GET, HEAD");
     response_.keep_alive(false);
-    response_.content_length(answer_->body.size());
-    if (!is_head_) response_.body() = {answer_->body.data(), answer_->body.size()};
+    response_.content_length(payload_->body.size());
+    if (!is_head_) response_.body() = {payload_->body.data(), payload_->body.size()};
     stream_.expires_after(step_timeout);
     http::async_write(stream_, response_, [self = shared_from_this()](beast::error_code, size_t) {
       beast::error_code ignored;
@@ -150,7 +150,7 @@ class Session : public std::enable_shared_from_this<Session> {
  private:
   // A handler may have been queued before the session was evicted.
   [[nodiscard]] bool is_open() { return stream_.socket().is_open(); }
-  void write(HttpAnswer answer) { write(std::make_shared<const HttpAnswer>(std::move(answer))); }
+  void write(HttpResponse response) { write(std::make_shared<const HttpResponse>(std::move(response))); }
 
   void read_body(beast::error_code error) {
     if (error || !is_open() || parser_.is_done()) return respond(error);
@@ -165,17 +165,18 @@ class Session : public std::enable_shared_from_this<Session> {
     if (error) return reject(error);
     is_head_ = parser_.get().method() == http::verb::head;
     beast::error_code ignored;
-    HttpRequest request = describe(parser_.get(), load.peer, address_of(stream_.socket().local_endpoint(ignored)));
-    if (auto rejection = reject_foreign_page(request, shared_.names)) return write(std::move(*rejection));
+    HttpRequest request =
+        to_http_request(parser_.get(), load.peer, address_of(stream_.socket().local_endpoint(ignored)));
+    if (auto rejection = reject_cross_origin(request, shared_.names)) return write(std::move(*rejection));
     if (const auto detail = scrape_detail(request.method, request.target)) {
       scrape = Scrape{.detail = *detail, .target = request.target, .self = shared_from_this()};
       return shared_.on_scrape();
     }
-    if (shared_.pages == nullptr || is_for_programs(request.target))
-      return write(answer_http(request.method, request.target, shared_.source, shared_.version));
+    if (shared_.pages == nullptr || is_monitoring_path(request.target))
+      return write(handle_http_request(request.method, request.target, shared_.source, shared_.version));
     if (!shared_.has_room_for_page_request(request.body.size()))
       return write(error_response(request, 503, "the console has too many requests", "Try again in a moment"));
-    ask_pages(std::move(request));
+    dispatch_to_pages(std::move(request));
   }
 
   void reject(beast::error_code error) {
@@ -187,44 +188,44 @@ class Session : public std::enable_shared_from_this<Session> {
     write({.status = 400, .body = "Malformed HTTP request.\n"});
   }
 
-  void ask_pages(HttpRequest request) {
+  void dispatch_to_pages(HttpRequest request) {
     load = {.peer = load.peer, .body_bytes = request.body.size(), .is_protected = true};
-    request.cancelled = cancellation_.get_token();
+    request.canceled = cancellation_.get_token();
     stream_.socket().async_read_some(asio::buffer(&unexpected_, 1),
                                      [self = shared_from_this()](beast::error_code error, size_t) {
                                        if (error) self->cancellation_.request_stop();
                                      });
-    shared_.pages->answer(std::move(request),
-                          [self = shared_from_this(), executor = stream_.get_executor()](HttpAnswer answer) mutable {
-                            // Move the session into the handler, so that it is released on the server's thread.
-                            asio::post(executor, [self = std::move(self), answer = std::move(answer)]() mutable {
-                              self->write(std::move(answer));
-                            });
-                          });
+    shared_.pages->handle(std::move(request), [self = shared_from_this(),
+                                               executor = stream_.get_executor()](HttpResponse response) mutable {
+      // Move the session into the handler, so that it is released on the server's thread.
+      asio::post(executor, [self = std::move(self), response = std::move(response)]() mutable {
+        self->write(std::move(response));
+      });
+    });
   }
 
   beast::tcp_stream stream_;
-  Shared& shared_;
+  ServerState& shared_;
   bool is_head_ = false;
   beast::flat_buffer buffer_{2 * request_max_bytes};
   http::request_parser<http::string_body> parser_;
   std::stop_source cancellation_;
   char unexpected_ = 0;  // clients send nothing after the request, so reading into this detects a disconnect
-  std::shared_ptr<const HttpAnswer> answer_;
+  std::shared_ptr<const HttpResponse> payload_;
   http::response<http::span_body<const char>> response_;
 };
 
-void Shared::enforce_limits(const Session& kept) {
+void ServerState::enforce_limits(const Session& exempt) {
   while (true) {
     std::vector<ConnectionLoad> loads;
-    for (const Session* session : sessions) loads.emplace_back(session->load).is_protected |= session == &kept;
+    for (const Session* session : sessions) loads.emplace_back(session->load).is_protected |= session == &exempt;
     const auto evicted = choose_eviction(loads);
     if (!evicted) return;
     sessions[*evicted]->close();
   }
 }
 
-bool Shared::has_room_for_page_request(size_t body_bytes) const {
+bool ServerState::has_room_for_page_request(size_t body_bytes) const {
   size_t requests = 1;
   for (const Session* session : sessions) {
     if (!session->load.is_protected) continue;
@@ -236,7 +237,7 @@ bool Shared::has_room_for_page_request(size_t body_bytes) const {
 
 class BeastServer final : public HttpServer {
  public:
-  BeastServer(MetricsSource& source, std::string version, Pages* pages, HostNames names)
+  BeastServer(MetricsSource& source, std::string version, PageHandler* pages, HostNames names)
       : shared_{.source = source,
                 .version = std::move(version),
                 .pages = pages,
@@ -285,8 +286,8 @@ class BeastServer final : public HttpServer {
       if (error) {
         // Usually the process is out of file descriptors. Retrying immediately would spin.
         retry_.expires_after(std::chrono::milliseconds(100));
-        retry_.async_wait([this](beast::error_code cancelled) {
-          if (!cancelled) accept();
+        retry_.async_wait([this](beast::error_code canceled) {
+          if (!canceled) accept();
         });
         return;
       }
@@ -298,29 +299,30 @@ class BeastServer final : public HttpServer {
   // Collects metrics for the oldest pending scrape and all others with the same level of detail.
   void collect() {
     const auto oldest =
-        std::ranges::find_if(shared_.sessions, [](const Session* one) { return one->scrape.has_value(); });
+        std::ranges::find_if(shared_.sessions, [](const Session* session) { return session->scrape.has_value(); });
     if (is_collecting_ || oldest == shared_.sessions.end()) return;
     is_collecting_ = true;
     const Session::Scrape& first = *(*oldest)->scrape;
     for (Session* session : shared_.sessions)
       if (session->scrape) session->scrape->is_collecting = session->scrape->detail == first.detail;
     asio::post(collector_, [this, target = first.target] {
-      auto answer = std::make_shared<const HttpAnswer>(answer_http("GET", target, shared_.source, shared_.version));
-      asio::post(context_, [this, answer = std::move(answer)] { send_metrics(answer); });
+      auto response =
+          std::make_shared<const HttpResponse>(handle_http_request("GET", target, shared_.source, shared_.version));
+      asio::post(context_, [this, response = std::move(response)] { send_metrics(response); });
     });
   }
 
-  void send_metrics(const std::shared_ptr<const HttpAnswer>& answer) {
+  void send_metrics(const std::shared_ptr<const HttpResponse>& response) {
     std::vector<std::shared_ptr<Session>> served;
     for (Session* session : shared_.sessions)
       if (session->scrape && session->scrape->is_collecting)
         served.push_back(std::exchange(session->scrape, std::nullopt)->self);
-    for (const auto& session : served) session->write(answer);
+    for (const auto& session : served) session->write(response);
     is_collecting_ = false;
     collect();
   }
 
-  Shared shared_;  // declared before context_, which owns the sessions that use it
+  ServerState shared_;  // declared before context_, which owns the sessions that use it
   asio::io_context context_{1};
   tcp::acceptor acceptor_;
   asio::steady_timer retry_{context_};
@@ -334,7 +336,7 @@ class BeastServer final : public HttpServer {
 
 result<std::unique_ptr<HttpServer>, std::string> HttpServer::start(const std::string& host, uint16_t port,
                                                                    MetricsSource& source, std::string version,
-                                                                   Pages* pages, HostNames names) {
+                                                                   PageHandler* pages, HostNames names) {
   auto server = std::make_unique<BeastServer>(source, std::move(version), pages, std::move(names));
   if (auto error = server->listen(host, port)) return fail(std::move(*error));
   log_info("serving {}/health, /ready and /metrics on http://{}:{}", pages == nullptr ? "" : "the console, ", host,

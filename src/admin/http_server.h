@@ -25,7 +25,7 @@ class HttpServer {
   [[nodiscard]] static result<std::unique_ptr<HttpServer>, std::string> start(const std::string& host, uint16_t port,
                                                                               MetricsSource& source,
                                                                               std::string version,
-                                                                              Pages* pages = nullptr,
+                                                                              PageHandler* pages = nullptr,
                                                                               HostNames names = {});
   virtual ~HttpServer() = default;  // stops the server and closes all connections
 

@@ -29,15 +29,15 @@ struct FakeMetrics : MetricsSource {
 };
 
 // Sends `request` and returns everything that the server sends before it closes the connection.
-std::string talk(uint16_t port, const std::string& request) {
+std::string round_trip(uint16_t port, const std::string& request) {
   boost::asio::io_context context;
   boost::asio::ip::tcp::socket socket(context);
   socket.connect({boost::asio::ip::make_address("127.0.0.1"), port});
   boost::system::error_code error;
   boost::asio::write(socket, boost::asio::buffer(request), error);
-  std::string answer;
-  boost::asio::read(socket, boost::asio::dynamic_buffer(answer), error);
-  return answer;
+  std::string response;
+  boost::asio::read(socket, boost::asio::dynamic_buffer(response), error);
+  return response;
 }
 
 class HttpServerTest : public ::testing::Test {
@@ -47,22 +47,24 @@ class HttpServerTest : public ::testing::Test {
 };
 
 TEST_F(HttpServerTest, metrics_are_served_and_the_connection_is_closed) {
-  const std::string answer = talk(server->port(), "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
-  EXPECT_THAT(answer, StartsWith("HTTP/1.1 200 OK\r\n"));
-  EXPECT_THAT(answer, HasSubstr("text/plain; version=0.0.4"));
-  EXPECT_THAT(answer, HasSubstr("moldau_x_total 4\n"));
+  const std::string response = round_trip(server->port(), "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
+  EXPECT_THAT(response, StartsWith("HTTP/1.1 200 OK\r\n"));
+  EXPECT_THAT(response, HasSubstr("text/plain; version=0.0.4"));
+  EXPECT_THAT(response, HasSubstr("moldau_x_total 4\n"));
 }
 
 TEST_F(HttpServerTest, head_has_a_length_and_no_body) {
-  const std::string answer = talk(server->port(), "HEAD /health HTTP/1.1\r\nHost: x\r\n\r\n");
-  EXPECT_THAT(answer, HasSubstr("Content-Length: 3\r\n"));
-  EXPECT_THAT(answer, ::testing::EndsWith("\r\n\r\n"));
+  const std::string response = round_trip(server->port(), "HEAD /health HTTP/1.1\r\nHost: x\r\n\r\n");
+  EXPECT_THAT(response, HasSubstr("Content-Length: 3\r\n"));
+  EXPECT_THAT(response, ::testing::EndsWith("\r\n\r\n"));
 }
 
 TEST_F(HttpServerTest, malformed_and_oversized_requests_are_rejected) {
-  EXPECT_THAT(talk(server->port(), std::string("\x16\x03\x01\x02\x00\x01\r\n\r\n", 10)), StartsWith("HTTP/1.1 400 "));
-  EXPECT_THAT(talk(server->port(), "GET /" + std::string(20'000, 'a') + " HTTP/1.1\r\n\r\n"), StartsWith("HTTP/1.1 4"));
-  EXPECT_THAT(talk(server->port(), "GET /health HTTP/1.1\r\nHost: x\r\n\r\n"), StartsWith("HTTP/1.1 200 "))
+  EXPECT_THAT(round_trip(server->port(), std::string("\x16\x03\x01\x02\x00\x01\r\n\r\n", 10)),
+              StartsWith("HTTP/1.1 400 "));
+  EXPECT_THAT(round_trip(server->port(), "GET /" + std::string(20'000, 'a') + " HTTP/1.1\r\n\r\n"),
+              StartsWith("HTTP/1.1 4"));
+  EXPECT_THAT(round_trip(server->port(), "GET /health HTTP/1.1\r\nHost: x\r\n\r\n"), StartsWith("HTTP/1.1 200 "))
       << "still serves";
 }
 
@@ -77,11 +79,11 @@ struct Clients {
   boost::asio::io_context context;
   std::list<boost::asio::ip::tcp::socket> sockets;
 
-  void open(uint16_t port, size_t count, const std::string& sent) {
+  void open(uint16_t port, size_t count, const std::string& request) {
     for (size_t i = 0; i < count; ++i) {
       sockets.emplace_back(context).connect({boost::asio::ip::make_address("127.0.0.1"), port});
       boost::system::error_code ignored;
-      boost::asio::write(sockets.back(), boost::asio::buffer(sent), ignored);
+      boost::asio::write(sockets.back(), boost::asio::buffer(request), ignored);
     }
   }
   std::string read_last() {
@@ -92,15 +94,15 @@ struct Clients {
   }
 };
 
-std::string get_text(const std::string& path, const std::string& headers = "Host: 127.0.0.1\r\n") {
+std::string make_get_request(const std::string& path, const std::string& headers = "Host: 127.0.0.1\r\n") {
   return "GET " + path + " HTTP/1.1\r\n" + headers + "\r\n";
 }
 
 TEST_F(HttpServerTest, idle_and_half_sent_requests_do_not_lock_out_probes) {
-  for (const char* sent : {"", "GET /hea", "POST /health HTTP/1.1\r\nContent-Length: 1000\r\n\r\nsome"}) {
+  for (const char* request : {"", "GET /hea", "POST /health HTTP/1.1\r\nContent-Length: 1000\r\n\r\nsome"}) {
     Clients clients;
-    clients.open(server->port(), 2 * max_http_connections, sent);
-    EXPECT_THAT(talk(server->port(), get_text("/health")), StartsWith("HTTP/1.1 200 ")) << sent;
+    clients.open(server->port(), 2 * max_http_connections, request);
+    EXPECT_THAT(round_trip(server->port(), make_get_request("/health")), StartsWith("HTTP/1.1 200 ")) << request;
   }
 }
 
@@ -117,28 +119,28 @@ TEST(HttpServer, slow_scrapes_do_not_delay_probes_and_share_a_collection) {
   } node;
   const auto server = *HttpServer::start("127.0.0.1", 0, node, "1");
   Clients clients;
-  clients.open(server->port(), 2 * max_http_connections, get_text("/metrics"));
-  EXPECT_THAT(talk(server->port(), get_text("/health")), StartsWith("HTTP/1.1 200 "));
+  clients.open(server->port(), 2 * max_http_connections, make_get_request("/metrics"));
+  EXPECT_THAT(round_trip(server->port(), make_get_request("/health")), StartsWith("HTTP/1.1 200 "));
   node.release.set_value();
   EXPECT_THAT(clients.read_last(), HasSubstr("moldau_x_total 4\n"));
   EXPECT_LT(node.collections, max_http_connections / 2);
 }
 
 // Responds only to /api/now.
-struct SlowPages : Pages {
+struct SlowPages : PageHandler {
   std::mutex mutex;
   std::condition_variable_any changed;
-  std::vector<std::pair<HttpRequest, Tell>> waiting;
+  std::vector<std::pair<HttpRequest, ResponseCallback>> pending;
 
-  void answer(HttpRequest request, Tell tell) override {
-    if (request.target == "/api/now") return tell({.body = request.is_local() ? "local" : "remote"});
+  void handle(HttpRequest request, ResponseCallback respond) override {
+    if (request.target == "/api/now") return respond({.body = request.is_local() ? "local" : "remote"});
     const std::lock_guard lock(mutex);
-    waiting.emplace_back(std::move(request), std::move(tell));
+    pending.emplace_back(std::move(request), std::move(respond));
     changed.notify_all();
   }
   void wait_for(size_t count) {
     std::unique_lock lock(mutex);
-    changed.wait(lock, [&] { return waiting.size() >= count; });
+    changed.wait(lock, [&] { return pending.size() >= count; });
   }
 };
 
@@ -146,10 +148,10 @@ class HttpPagesTest : public ::testing::Test {
  protected:
   ~HttpPagesTest() override {
     server->stop();
-    pages.waiting.clear();
+    pages.pending.clear();
   }
   std::string status_of(const std::string& path, const std::string& headers) {
-    return talk(server->port(), get_text(path, headers)).substr(9, 3);
+    return round_trip(server->port(), make_get_request(path, headers)).substr(9, 3);
   }
 
   FakeMetrics node;
@@ -159,11 +161,11 @@ class HttpPagesTest : public ::testing::Test {
 
 TEST_F(HttpPagesTest, slow_requests_get_only_their_share_of_the_connections) {
   Clients clients;
-  clients.open(server->port(), max_page_requests, get_text("/api/slow"));
+  clients.open(server->port(), max_page_requests, make_get_request("/api/slow"));
   pages.wait_for(max_page_requests);
-  EXPECT_THAT(talk(server->port(), get_text("/api/slow")), StartsWith("HTTP/1.1 503 "));
+  EXPECT_THAT(round_trip(server->port(), make_get_request("/api/slow")), StartsWith("HTTP/1.1 503 "));
   clients.open(server->port(), max_http_connections, "");
-  EXPECT_THAT(talk(server->port(), get_text("/health")), StartsWith("HTTP/1.1 200 "));
+  EXPECT_THAT(round_trip(server->port(), make_get_request("/health")), StartsWith("HTTP/1.1 200 "));
 }
 
 TEST_F(HttpPagesTest, body_size_is_limited_per_request_and_in_total) {
@@ -171,29 +173,31 @@ TEST_F(HttpPagesTest, body_size_is_limited_per_request_and_in_total) {
     return "POST /api/slow HTTP/1.1\r\nHost: own.example\r\nX-Moldau: 1\r\nContent-Length: " + std::to_string(bytes) +
            "\r\n\r\n";
   };
-  constexpr size_t most = 1 << 20;
-  EXPECT_THAT(talk(server->port(), post(most + 1)), StartsWith("HTTP/1.1 413 "));
+  constexpr size_t max_body_bytes = 1 << 20;
+  EXPECT_THAT(round_trip(server->port(), post(max_body_bytes + 1)), StartsWith("HTTP/1.1 413 "));
   Clients clients;
-  clients.open(server->port(), max_page_request_bytes / most, post(most) + std::string(most, 'x'));
-  pages.wait_for(max_page_request_bytes / most);
-  EXPECT_THAT(talk(server->port(), post(1) + "x"), StartsWith("HTTP/1.1 503 "));
+  clients.open(server->port(), max_page_request_bytes / max_body_bytes,
+               post(max_body_bytes) + std::string(max_body_bytes, 'x'));
+  pages.wait_for(max_page_request_bytes / max_body_bytes);
+  EXPECT_THAT(round_trip(server->port(), post(1) + "x"), StartsWith("HTTP/1.1 503 "));
 }
 
 TEST_F(HttpPagesTest, request_is_canceled_when_client_disconnects) {
   Clients clients;
-  clients.open(server->port(), 1, get_text("/api/slow"));
+  clients.open(server->port(), 1, make_get_request("/api/slow"));
   pages.wait_for(1);
   std::unique_lock lock(pages.mutex);
-  const std::stop_token cancelled = pages.waiting.front().first.cancelled;
-  EXPECT_FALSE(cancelled.stop_requested());
+  const std::stop_token canceled = pages.pending.front().first.canceled;
+  EXPECT_FALSE(canceled.stop_requested());
   clients.sockets.clear();
-  pages.changed.wait(lock, cancelled, [] { return false; });
+  pages.changed.wait(lock, canceled, [] { return false; });
 }
 
 TEST_F(HttpPagesTest, a_proxy_on_this_machine_does_not_make_a_request_local) {
-  EXPECT_THAT(talk(server->port(), get_text("/api/now")), testing::EndsWith("local"));
-  EXPECT_THAT(talk(server->port(), get_text("/api/now", "Host: [::1]:1\r\nX-Forwarded-For: 192.0.2.7\r\n")),
-              testing::EndsWith("remote"));
+  EXPECT_THAT(round_trip(server->port(), make_get_request("/api/now")), testing::EndsWith("local"));
+  EXPECT_THAT(
+      round_trip(server->port(), make_get_request("/api/now", "Host: [::1]:1\r\nX-Forwarded-For: 192.0.2.7\r\n")),
+      testing::EndsWith("remote"));
 }
 
 TEST_F(HttpPagesTest, only_non_browser_clients_may_use_any_host_name) {
@@ -216,7 +220,7 @@ TEST_F(HttpPagesTest, cross_site_requests_are_rejected_except_links) {
   EXPECT_EQ(status_of("/api/now", browser), "403") << "without TLS, browsers do not send Sec-Fetch-Site";
   EXPECT_EQ(status_of("/api/now", browser + "X-Moldau: 1\r\n"), "200");
   EXPECT_EQ(status_of("/api/now", browser + "Sec-Fetch-Site: none\r\n"), "200");
-  EXPECT_THAT(talk(server->port(), get_text("/metrics")), HasSubstr("frame-ancestors 'none'"));
+  EXPECT_THAT(round_trip(server->port(), make_get_request("/metrics")), HasSubstr("frame-ancestors 'none'"));
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 namespace moldau::admin {
 
 // Whether series are per partition or per topic. `automatic` lets the source decide.
-enum class Detail : uint8_t { suitable, partitions, topics };
+enum class Detail : uint8_t { automatic, partitions, topics };
 
 class MetricsSource {
  public:

@@ -11,7 +11,7 @@ namespace moldau::admin {
 
 namespace {
 
-constexpr uint64_t finest_bound_us = 30;
+constexpr uint64_t min_bound_us = 30;
 constexpr double us_per_second = 1e6;
 
 prometheus::ClientMetric::Histogram histogram_of(const MetricSample& sample) {
@@ -21,7 +21,7 @@ prometheus::ClientMetric::Histogram histogram_of(const MetricSample& sample) {
     cumulative += sample.buckets[i];
     const bool is_last = i + 1 == sample.buckets.size();
     const uint64_t bound_us = LatencyHistogram::upper_bound_us(static_cast<int>(i));
-    if (is_last || (i % 2 == 1 && bound_us >= finest_bound_us)) {
+    if (is_last || (i % 2 == 1 && bound_us >= min_bound_us)) {
       // Values are whole microseconds, so bound + 1 is equally correct, and a rounder number.
       const double bound = static_cast<double>(bound_us + 1) / us_per_second;
       histogram.bucket.push_back({cumulative, is_last ? std::numeric_limits<double>::infinity() : bound});

@@ -8,13 +8,13 @@
 
 namespace moldau::admin {
 
-class Pages {
+class PageHandler {
  public:
-  virtual ~Pages() = default;
+  virtual ~PageHandler() = default;
 
   // Must call `respond` exactly once, from any thread, possibly later. Runs on the server's thread and must not block.
-  using Tell = std::move_only_function<void(HttpAnswer)>;
-  virtual void answer(HttpRequest request, Tell tell) = 0;
+  using ResponseCallback = std::move_only_function<void(HttpResponse)>;
+  virtual void handle(HttpRequest request, ResponseCallback respond) = 0;
 };
 
 }  // namespace moldau::admin

@@ -14,7 +14,7 @@ namespace moldau::admin {
 
 namespace {
 
-MetricFamily single(std::string name, std::string help, MetricKind kind, double value) {
+MetricFamily single_sample_family(std::string name, std::string help, MetricKind kind, double value) {
   return {std::move(name), std::move(help), kind, {MetricSample{.value = value}}};
 }
 
@@ -33,9 +33,9 @@ std::vector<std::string> process_stat() {
 
 std::optional<double> boot_time_seconds() {
   std::ifstream file("/proc/stat");
-  for (std::string word; file >> word;) {
+  for (std::string key; file >> key;) {
     double seconds = 0;
-    if (word == "btime" && file >> seconds) return seconds;
+    if (key == "btime" && file >> seconds) return seconds;
     file.ignore(1 << 20, '\n');
   }
   return std::nullopt;
@@ -48,10 +48,11 @@ void add_disk_bytes(std::vector<MetricFamily>& families) {
     double bytes = 0;
     file >> bytes;
     if (name == "read_bytes:")
-      families.push_back(single("moldau_disk_read_bytes_total", "Bytes read from disks.", MetricKind::counter, bytes));
-    if (name == "write_bytes:")
       families.push_back(
-          single("moldau_disk_written_bytes_total", "Bytes written to disks.", MetricKind::counter, bytes));
+          single_sample_family("moldau_disk_read_bytes_total", "Bytes read from disks.", MetricKind::counter, bytes));
+    if (name == "write_bytes:")
+      families.push_back(single_sample_family("moldau_disk_written_bytes_total", "Bytes written to disks.",
+                                              MetricKind::counter, bytes));
   }
 }
 
@@ -69,14 +70,14 @@ int open_files() {
 std::vector<MetricFamily> process_metrics(std::string_view version) {
   std::vector<MetricFamily> families;
   const auto gauge = [&families](std::string name, std::string help, double value) {
-    families.push_back(single(std::move(name), std::move(help), MetricKind::gauge, value));
+    families.push_back(single_sample_family(std::move(name), std::move(help), MetricKind::gauge, value));
   };
   const std::vector<std::string> stat = process_stat();
   const auto field = [&stat](size_t number) { return std::stod(stat[number - 3]); };  // numbered as in proc(5)
   if (stat.size() >= 22) {
     const auto ticks = static_cast<double>(::sysconf(_SC_CLK_TCK));
-    families.push_back(single("process_cpu_seconds_total", "CPU time used, user and system.", MetricKind::counter,
-                              (field(14) + field(15)) / ticks));
+    families.push_back(single_sample_family("process_cpu_seconds_total", "CPU time used, user and system.",
+                                            MetricKind::counter, (field(14) + field(15)) / ticks));
     gauge("process_threads", "Number of threads in the process.", field(20));
     gauge("process_virtual_memory_bytes", "Virtual memory.", field(23));
     gauge("process_resident_memory_bytes", "Resident memory.",

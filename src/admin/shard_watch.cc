@@ -6,7 +6,7 @@
 
 namespace moldau::admin {
 
-static std::string hang_text(const std::string& name, int ticks) {
+static std::string hang_message(const std::string& name, int ticks) {
   return fmt::format("{} has not responded for {} s: check the disks, and restart the node if it does not recover",
                      name, (ticks * ShardWatch::tick_interval).count());
 }
@@ -16,20 +16,21 @@ void ShardWatch::add(std::string name, std::function<void(std::function<void()>)
 }
 
 void ShardWatch::tick() {
-  for (Watched& shard : shards_) {
+  for (WatchedShard& shard : shards_) {
     const int waited = shard.waited_ticks->fetch_add(1);
     if (waited == 0) shard.post([ticks = shard.waited_ticks] { *ticks = 0; });
-    const bool hangs = waited >= hung_ticks;
-    if (hangs && !shard.is_reported) log_error("{}", hang_text(shard.name, waited));
-    if (!hangs && shard.is_reported) log_info("{} is responding again", shard.name);
-    shard.is_reported = hangs;
+    const bool is_hung = waited >= hung_ticks;
+    if (is_hung && !shard.is_reported) log_error("{}", hang_message(shard.name, waited));
+    if (!is_hung && shard.is_reported) log_info("{} is responding again", shard.name);
+    shard.is_reported = is_hung;
   }
 }
 
 std::vector<std::string> ShardWatch::hung_shards() const {
   std::vector<std::string> hung;
-  for (const Watched& shard : shards_)
-    if (const int waited = *shard.waited_ticks - 1; waited >= hung_ticks) hung.push_back(hang_text(shard.name, waited));
+  for (const WatchedShard& shard : shards_)
+    if (const int waited = *shard.waited_ticks - 1; waited >= hung_ticks)
+      hung.push_back(hang_message(shard.name, waited));
   return hung;
 }
 

@@ -26,7 +26,7 @@ class ShardWatch {
   [[nodiscard]] std::vector<std::string> hung_shards() const;
 
  private:
-  struct Watched {
+  struct WatchedShard {
     std::string name;
     std::function<void(std::function<void()>)> post;
     // The number of ticks that the job has been pending; 0 once it has run. The job may outlive the watch.
@@ -34,7 +34,7 @@ class ShardWatch {
     bool is_reported = false;
   };
 
-  std::vector<Watched> shards_;
+  std::vector<WatchedShard> shards_;
 };
 
 }  // namespace moldau::admin

@@ -12,27 +12,27 @@ bool is_partition(const MetricLabels::value_type& label) { return label.first ==
 }  // namespace
 
 void sum_partitions(MetricFamily& family) {
-  const bool is_highest_wanted = family.name.ends_with("_seconds") || family.name.ends_with("_ratio");
-  std::map<MetricLabels, size_t> places;
+  const bool use_max = family.name.ends_with("_seconds") || family.name.ends_with("_ratio");
+  std::map<MetricLabels, size_t> indexes;
   std::vector<MetricSample> sums;
   for (MetricSample& sample : family.samples) {
     std::erase_if(sample.labels, is_partition);
-    const auto [place, is_new] = places.try_emplace(sample.labels, sums.size());
+    const auto [entry, is_new] = indexes.try_emplace(sample.labels, sums.size());
     if (is_new) {
       sums.push_back(std::move(sample));
       continue;
     }
-    double& value = sums[place->second].value;
-    value = is_highest_wanted ? std::max(value, sample.value) : value + sample.value;
+    double& value = sums[entry->second].value;
+    value = use_max ? std::max(value, sample.value) : value + sample.value;
   }
   family.samples = std::move(sums);
 }
 
 void sum_partitions(std::vector<MetricFamily>& families) {
   for (MetricFamily& family : families) {
-    const bool is_of_partitions = std::ranges::any_of(
+    const bool has_partition_label = std::ranges::any_of(
         family.samples, [](const MetricSample& sample) { return std::ranges::any_of(sample.labels, is_partition); });
-    if (is_of_partitions) sum_partitions(family);
+    if (has_partition_label) sum_partitions(family);
   }
 }
 

@@ -12,9 +12,10 @@ TEST(Base64, round_trips_and_rejects_non_canonical_input) {
   }
   EXPECT_EQ(to_base64(as_bytes("\xfb\xff?")), "+/8/");
   EXPECT_EQ(to_base64url(as_bytes("\xfb\xff")), "-_8");
-  for (const auto* wrong : {"A", "AA", "AAA", "AA=A", "A===", "AB==", "AA A", "AAA\n", "AA-_"})
-    EXPECT_EQ(from_base64(wrong), std::nullopt) << wrong;
-  for (const auto* wrong : {"A", "AB", "AA==", "AA+/", "AA A"}) EXPECT_EQ(from_base64url(wrong), std::nullopt) << wrong;
+  for (const auto* invalid : {"A", "AA", "AAA", "AA=A", "A===", "AB==", "AA A", "AAA\n", "AA-_"})
+    EXPECT_EQ(from_base64(invalid), std::nullopt) << invalid;
+  for (const auto* invalid : {"A", "AB", "AA==", "AA+/", "AA A"})
+    EXPECT_EQ(from_base64url(invalid), std::nullopt) << invalid;
 }
 
 }  // namespace

@@ -15,10 +15,10 @@ TEST(Crc32c, can_be_computed_incrementally) {
 }
 
 TEST(Bytes, big_endian_numbers_survive_a_round_trip) {
-  std::byte place[8];
-  store_be<int64_t>(place, -2);
-  EXPECT_EQ(to_hex(place), "fffffffffffffffe");
-  EXPECT_EQ(load_be<int64_t>(place), -2);
+  std::byte buffer[8];
+  store_be<int64_t>(buffer, -2);
+  EXPECT_EQ(to_hex(buffer), "fffffffffffffffe");
+  EXPECT_EQ(load_be<int64_t>(buffer), -2);
   EXPECT_EQ(from_hex("00fF"), (Bytes{std::byte{0}, std::byte{0xff}}));
 }
 

@@ -32,14 +32,14 @@ bool normalize_address(std::string_view text, std::span<char> out) {
 
 IpAddress IpAddress::unmapped() const {
   constexpr size_t zeros = 10;
-  constexpr size_t mark = 12;
+  constexpr size_t mapped_prefix_bytes = 12;
   const bool is_mapped =
       size == ipv6_bytes &&
       std::all_of(bytes.begin(), bytes.begin() + zeros, [](std::byte b) { return b == std::byte{}; }) &&
       bytes[zeros] == std::byte{0xff} && bytes[zeros + 1] == std::byte{0xff};
   if (!is_mapped) return *this;
   IpAddress ipv4{.size = ipv4_bytes};
-  std::copy_n(bytes.begin() + mark, ipv4_bytes, ipv4.bytes.begin());
+  std::copy_n(bytes.begin() + mapped_prefix_bytes, ipv4_bytes, ipv4.bytes.begin());
   return ipv4;
 }
 
@@ -53,11 +53,13 @@ std::optional<IpAddress> parse_ip_address(std::string_view text) {
 
 bool Subnet::contains(const IpAddress& other) const {
   if (other.size != address.size) return false;
-  const size_t whole = prefix_bits / 8;
-  if (!std::equal(address.bytes.begin(), address.bytes.begin() + static_cast<ptrdiff_t>(whole), other.bytes.begin()))
+  const size_t full_bytes = prefix_bits / 8;
+  if (!std::equal(address.bytes.begin(), address.bytes.begin() + static_cast<ptrdiff_t>(full_bytes),
+                  other.bytes.begin()))
     return false;
-  const int rest = prefix_bits % 8;
-  return rest == 0 || ((address.bytes[whole] ^ other.bytes[whole]) >> (8 - rest)) == std::byte{};
+  const int remaining_bits = prefix_bits % 8;
+  return remaining_bits == 0 ||
+         ((address.bytes[full_bytes] ^ other.bytes[full_bytes]) >> (8 - remaining_bits)) == std::byte{};
 }
 
 std::optional<Subnet> parse_subnet(std::string_view text) {

@@ -29,7 +29,7 @@ bool LeaderEpochs::assign(LeaderEpoch epoch, Offset start_offset) {
   return true;
 }
 
-std::optional<EpochEnd> LeaderEpochs::end_of(LeaderEpoch epoch, Offset log_end_offset) const {
+std::optional<EpochEnd> LeaderEpochs::end_offset_for(LeaderEpoch epoch, Offset log_end_offset) const {
   if (epoch == no_leader_epoch || entries_.empty()) return std::nullopt;
   if (entries_.back().epoch == epoch) return EpochEnd{epoch, log_end_offset};
   const auto higher = std::ranges::upper_bound(entries_, epoch, {}, &EpochEntry::epoch);

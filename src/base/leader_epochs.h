@@ -39,7 +39,7 @@ class LeaderEpochs {
   // Returns the end offset of `epoch`: the start offset of the next epoch, or `log_end_offset` for the latest one.
   // Returns null if neither `epoch` nor a later epoch is known. The result includes the matched epoch so that a
   // follower can also truncate epochs that the leader never saw (KIP-279).
-  [[nodiscard]] std::optional<EpochEnd> end_of(LeaderEpoch epoch, Offset log_end_offset) const;
+  [[nodiscard]] std::optional<EpochEnd> end_offset_for(LeaderEpoch epoch, Offset log_end_offset) const;
   // Removes epochs that start at or after `end_offset`. Returns true if the cache changed.
   bool truncate_from_end(Offset end_offset);
   // Removes epochs that end before `start_offset`, and advances the start of the epoch that contains it to that offset.

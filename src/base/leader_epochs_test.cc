@@ -7,14 +7,14 @@ namespace {
 
 TEST(LeaderEpochs, return_end_offset_for_epoch) {
   LeaderEpochs epochs;
-  EXPECT_EQ(epochs.end_of(LeaderEpoch(1), Offset(9)), std::nullopt);
+  EXPECT_EQ(epochs.end_offset_for(LeaderEpoch(1), Offset(9)), std::nullopt);
   epochs.assign(LeaderEpoch(1), Offset(0));
   epochs.assign(LeaderEpoch(4), Offset(6));
-  EXPECT_EQ(epochs.end_of(LeaderEpoch(0), Offset(9)), (EpochEnd{LeaderEpoch(0), Offset(0)}));
-  EXPECT_EQ(epochs.end_of(LeaderEpoch(1), Offset(9)), (EpochEnd{LeaderEpoch(1), Offset(6)}));
-  EXPECT_EQ(epochs.end_of(LeaderEpoch(3), Offset(9)), (EpochEnd{LeaderEpoch(1), Offset(6)}));
-  EXPECT_EQ(epochs.end_of(LeaderEpoch(4), Offset(9)), (EpochEnd{LeaderEpoch(4), Offset(9)}));
-  EXPECT_EQ(epochs.end_of(LeaderEpoch(5), Offset(9)), std::nullopt);
+  EXPECT_EQ(epochs.end_offset_for(LeaderEpoch(0), Offset(9)), (EpochEnd{LeaderEpoch(0), Offset(0)}));
+  EXPECT_EQ(epochs.end_offset_for(LeaderEpoch(1), Offset(9)), (EpochEnd{LeaderEpoch(1), Offset(6)}));
+  EXPECT_EQ(epochs.end_offset_for(LeaderEpoch(3), Offset(9)), (EpochEnd{LeaderEpoch(1), Offset(6)}));
+  EXPECT_EQ(epochs.end_offset_for(LeaderEpoch(4), Offset(9)), (EpochEnd{LeaderEpoch(4), Offset(9)}));
+  EXPECT_EQ(epochs.end_offset_for(LeaderEpoch(5), Offset(9)), std::nullopt);
 }
 
 TEST(LeaderEpochs, remove_entries_that_conflict_with_a_new_epoch) {

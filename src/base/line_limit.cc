@@ -4,41 +4,41 @@
 
 namespace moldau {
 
-std::vector<LineLimit::HeldBack> LineLimit::take_held_back() {
+std::vector<LogRateLimiter::Suppressed> LogRateLimiter::take_suppressed() {
   const int64_t now = now_ms_();
-  if (now - interval_began_ms_ < interval_ms) return {};
-  std::vector<HeldBack> all;
+  if (now - interval_start_ms_ < interval_ms) return {};
+  std::vector<Suppressed> suppressed;
   for (const auto& [name, source] : sources_) {
-    for (const auto& [line, times] : source.again)
-      if (times > 0) all.push_back({.source = name, .line = line, .times = times});
-    if (source.others > 0) all.push_back({.source = name, .line = {}, .times = source.others});
+    for (const auto& [line, count] : source.repeats)
+      if (count > 0) suppressed.push_back({.source = name, .line = line, .count = count});
+    if (source.over_limit > 0) suppressed.push_back({.source = name, .line = {}, .count = source.over_limit});
   }
-  if (of_other_sources_ > 0) all.push_back({.source = {}, .line = {}, .times = of_other_sources_});
+  if (untracked_lines_ > 0) suppressed.push_back({.source = {}, .line = {}, .count = untracked_lines_});
   sources_.clear();
   lines_ = 0;
-  of_other_sources_ = 0;
-  interval_began_ms_ = now;
-  return all;
+  untracked_lines_ = 0;
+  interval_start_ms_ = now;
+  return suppressed;
 }
 
-bool LineLimit::admits(const std::string& source, const std::string& line) {
-  const auto known = sources_.find(source);
-  if (known != sources_.end()) {
-    Source& found = known->second;
-    if (const auto same = found.again.find(line); same != found.again.end()) {
-      ++same->second;
+bool LogRateLimiter::should_log(const std::string& source, const std::string& line) {
+  const auto it = sources_.find(source);
+  if (it != sources_.end()) {
+    Source& found = it->second;
+    if (const auto duplicate = found.repeats.find(line); duplicate != found.repeats.end()) {
+      ++duplicate->second;
       return false;
     }
-    if (found.again.size() == max_lines_of_source || lines_ == max_lines) {
-      ++found.others;
+    if (found.repeats.size() == max_lines_per_source || lines_ == max_lines) {
+      ++found.over_limit;
       return false;
     }
   } else if (lines_ == max_lines) {
-    ++of_other_sources_;
+    ++untracked_lines_;
     return false;
   }
   ++lines_;
-  sources_[source].again.emplace(line, 0);
+  sources_[source].repeats.emplace(line, 0);
   return true;
 }
 

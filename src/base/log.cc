@@ -11,14 +11,14 @@ namespace {
 
 std::atomic<LogLevel> current_level{LogLevel::info};
 std::mutex sink_mutex;
-std::function<void(LogLevel, std::string_view)> replaced_sink;
+std::function<void(LogLevel, std::string_view)> custom_sink;
 
 spdlog::logger& standard_error() {
   static const auto logger = [] {
-    auto made = std::make_shared<spdlog::logger>("moldau", std::make_shared<spdlog::sinks::stderr_sink_mt>());
-    made->set_pattern("%Y-%m-%d %H:%M:%S.%e %L %v");
-    made->set_level(spdlog::level::trace);
-    return made;
+    auto instance = std::make_shared<spdlog::logger>("moldau", std::make_shared<spdlog::sinks::stderr_sink_mt>());
+    instance->set_pattern("%Y-%m-%d %H:%M:%S.%e %L %v");
+    instance->set_level(spdlog::level::trace);
+    return instance;
   }();
   return *logger;
 }
@@ -46,14 +46,14 @@ LogLevel log_level() { return current_level.load(std::memory_order_relaxed); }
 
 void set_log_sink(std::function<void(LogLevel, std::string_view)> sink) {
   const std::scoped_lock lock(sink_mutex);
-  replaced_sink = std::move(sink);
+  custom_sink = std::move(sink);
 }
 
 void log_line(LogLevel level, std::string_view text) {
   if (level < log_level()) return;
   const std::scoped_lock lock(sink_mutex);
-  if (replaced_sink)
-    replaced_sink(level, text);
+  if (custom_sink)
+    custom_sink(level, text);
   else
     standard_error().log(to_spdlog(level), "{}", text);
 }

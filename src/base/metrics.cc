@@ -31,11 +31,11 @@ std::string key_of(std::string_view name, const MetricLabels& labels) {
   return key;
 }
 
-struct ScrapeUnderWay {
-  explicit ScrapeUnderWay(std::atomic<int>& in) : scrapes(in) { scrapes.fetch_add(1); }
-  ~ScrapeUnderWay() { scrapes.fetch_sub(1); }
-  ScrapeUnderWay(const ScrapeUnderWay&) = delete;
-  ScrapeUnderWay& operator=(const ScrapeUnderWay&) = delete;
+struct ScrapeGuard {
+  explicit ScrapeGuard(std::atomic<int>& active_scrapes) : scrapes(active_scrapes) { scrapes.fetch_add(1); }
+  ~ScrapeGuard() { scrapes.fetch_sub(1); }
+  ScrapeGuard(const ScrapeGuard&) = delete;
+  ScrapeGuard& operator=(const ScrapeGuard&) = delete;
   std::atomic<int>& scrapes;
 };
 
@@ -44,9 +44,9 @@ struct ScrapeUnderWay {
 MetricRegistry::MetricRegistry() = default;
 MetricRegistry::~MetricRegistry() = default;
 
-const std::shared_ptr<MetricRegistry::Series>& MetricRegistry::find_or_make(std::string_view name,
-                                                                            std::string_view help, MetricKind kind,
-                                                                            MetricLabels labels) {
+const std::shared_ptr<MetricRegistry::Series>& MetricRegistry::get_or_create(std::string_view name,
+                                                                             std::string_view help, MetricKind kind,
+                                                                             MetricLabels labels) {
   auto& slot = by_key_[key_of(name, labels)];
   if (slot) {
     MOLDAU_ASSERT_MSG(slot->kind == kind, "a metric cannot be registered again with a different kind");
@@ -66,17 +66,17 @@ const std::shared_ptr<MetricRegistry::Series>& MetricRegistry::find_or_make(std:
 }
 
 Counter& MetricRegistry::counter(std::string_view name, std::string_view help, MetricLabels labels) {
-  return find_or_make(name, help, MetricKind::counter, std::move(labels))->counter;
+  return get_or_create(name, help, MetricKind::counter, std::move(labels))->counter;
 }
 Gauge& MetricRegistry::gauge(std::string_view name, std::string_view help, MetricLabels labels) {
-  return find_or_make(name, help, MetricKind::gauge, std::move(labels))->gauge;
+  return get_or_create(name, help, MetricKind::gauge, std::move(labels))->gauge;
 }
 LatencyHistogram& MetricRegistry::histogram(std::string_view name, std::string_view help, MetricLabels labels) {
-  return *find_or_make(name, help, MetricKind::histogram, std::move(labels))->histogram;
+  return *get_or_create(name, help, MetricKind::histogram, std::move(labels))->histogram;
 }
 std::shared_ptr<Counter> MetricRegistry::shared_counter(std::string_view name, std::string_view help,
                                                         MetricLabels labels) {
-  const std::shared_ptr<Series>& series = find_or_make(name, help, MetricKind::counter, std::move(labels));
+  const std::shared_ptr<Series>& series = get_or_create(name, help, MetricKind::counter, std::move(labels));
   return {series, &series->counter};
 }
 
@@ -103,11 +103,11 @@ void MetricRegistry::free_retired() {
 }
 
 std::vector<MetricFamily> MetricRegistry::collect() const {
-  const ScrapeUnderWay counted(scrapes_);
+  const ScrapeGuard guard(scrapes_);
   std::vector<MetricFamily> families;
-  std::unordered_map<std::string_view, size_t> place;
+  std::unordered_map<std::string_view, size_t> family_indexes;
   for (const Series* series = first_.load(); series != nullptr; series = series->next.load()) {
-    const auto [found, is_new] = place.try_emplace(series->name, families.size());
+    const auto [found, is_new] = family_indexes.try_emplace(series->name, families.size());
     if (is_new) families.push_back({series->name, series->help, series->kind, {}});
     MetricSample sample{.labels = series->labels};
     switch (series->kind) {
@@ -140,12 +140,12 @@ void merge_metrics(std::vector<MetricFamily>& into, std::vector<MetricFamily> fr
     std::map<MetricLabels, size_t> samples;
     for (size_t i = 0; i < target.samples.size(); ++i) samples.emplace(target.samples[i].labels, i);
     for (MetricSample& sample : family.samples) {
-      const auto [place, is_new_sample] = samples.try_emplace(sample.labels, target.samples.size());
+      const auto [sample_it, is_new_sample] = samples.try_emplace(sample.labels, target.samples.size());
       if (is_new_sample) {
         target.samples.push_back(std::move(sample));
         continue;
       }
-      MetricSample& sum = target.samples[place->second];
+      MetricSample& sum = target.samples[sample_it->second];
       sum.value += sample.value;
       sum.sum_us += sample.sum_us;
       if (sum.buckets.size() < sample.buckets.size()) sum.buckets.resize(sample.buckets.size());

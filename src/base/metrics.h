@@ -128,8 +128,8 @@ class MetricRegistry {
 
  private:
   struct Series;
-  const std::shared_ptr<Series>& find_or_make(std::string_view name, std::string_view help, MetricKind kind,
-                                              MetricLabels labels);
+  const std::shared_ptr<Series>& get_or_create(std::string_view name, std::string_view help, MetricKind kind,
+                                               MetricLabels labels);
   void unlink(Series& series);
   void free_retired();
 

@@ -66,29 +66,29 @@ TEST(Metrics, a_retired_series_disappears_and_restarts_at_0_when_registered_agai
 
 TEST(Metrics, a_retired_series_is_freed_when_its_last_user_drops_it) {
   MetricRegistry registry;
-  std::shared_ptr<Counter> held = registry.shared_counter("c", "C.", {{"topic", "t"}});
-  const std::weak_ptr<Counter> watched = held;
-  held->add(2);
+  std::shared_ptr<Counter> counter = registry.shared_counter("c", "C.", {{"topic", "t"}});
+  const std::weak_ptr<Counter> weak = counter;
+  counter->add(2);
   registry.retire("c", {{"topic", "t"}});
-  held->add(1);  // an append in progress
-  EXPECT_EQ(held->value(), 3U);
+  counter->add(1);  // an append in progress
+  EXPECT_EQ(counter->value(), 3U);
   EXPECT_TRUE(registry.collect().empty());
-  held.reset();
-  EXPECT_TRUE(watched.expired());
+  counter.reset();
+  EXPECT_TRUE(weak.expired());
 }
 
 TEST(Metrics, merging_adds_up_samples_with_equal_labels_and_keeps_the_others) {
-  MetricRegistry one;
-  MetricRegistry other;
-  one.counter("c", "C.", {{"l", "a"}}).add(1);
-  other.counter("c", "C.", {{"l", "a"}}).add(2);
-  other.counter("c", "C.", {{"l", "b"}}).add(5);
-  one.histogram("h", "H.").record_us(10);
-  other.histogram("h", "H.").record_us(20);
-  other.gauge("g", "G.").set(-4);
+  MetricRegistry first;
+  MetricRegistry second;
+  first.counter("c", "C.", {{"l", "a"}}).add(1);
+  second.counter("c", "C.", {{"l", "a"}}).add(2);
+  second.counter("c", "C.", {{"l", "b"}}).add(5);
+  first.histogram("h", "H.").record_us(10);
+  second.histogram("h", "H.").record_us(20);
+  second.gauge("g", "G.").set(-4);
 
-  auto all = one.collect();
-  merge_metrics(all, other.collect());
+  auto all = first.collect();
+  merge_metrics(all, second.collect());
   ASSERT_EQ(all.size(), 3U);
   EXPECT_EQ(all[0].samples[0].value, 3);
   EXPECT_EQ(all[0].samples[1].value, 5);
@@ -116,15 +116,15 @@ TEST(Metrics, a_scrape_sees_complete_series_while_the_owner_registers_more) {
 TEST(Metrics, a_scrape_sees_complete_series_while_the_owner_retires_others) {
   MetricRegistry registry;
   registry.counter("c", "C.", {{"i", "stays"}}).add(1);
-  std::atomic<bool> is_over = false;
-  std::jthread owner([&registry, &is_over] {
+  std::atomic<bool> done = false;
+  std::jthread owner([&registry, &done] {
     for (int i = 0; i < 5000; ++i) {
       registry.counter("c", "C.", {{"i", std::to_string(i)}}).add(1);
       if (i >= 3) registry.retire("c", {{"i", std::to_string(i - 3)}});
     }
-    is_over = true;
+    done = true;
   });
-  while (!is_over) {
+  while (!done) {
     const auto families = registry.collect();
     ASSERT_EQ(families.size(), 1U);
     EXPECT_EQ(families[0].samples[0].labels[0].second, "stays");

@@ -98,14 +98,14 @@ class PersistentMap {
   // Returns true if the key is new, false if its value was replaced.
   bool insert_or_assign(Key key, Value value) {
     bool is_new = true;
-    root_ = inserted(root_, {std::move(key), std::move(value)}, is_new);
+    root_ = insert_node(root_, {std::move(key), std::move(value)}, is_new);
     if (is_new) ++size_;
     return is_new;
   }
   template <class Lookup>
   bool erase(const Lookup& key) {
     if (!contains(key)) return false;
-    root_ = erased(root_, key);
+    root_ = erase_node(root_, key);
     --size_;
     return true;
   }
@@ -115,28 +115,28 @@ class PersistentMap {
   }
 
   [[nodiscard]] const_iterator begin() const {
-    const_iterator at;
-    at.descend_left(root_.get());
-    return at;
+    const_iterator it;
+    it.descend_left(root_.get());
+    return it;
   }
   [[nodiscard]] const_iterator end() const { return {}; }
   // The first entry whose key is not less than `key`.
   template <class Lookup>
   [[nodiscard]] const_iterator lower_bound(const Lookup& key) const {
-    const_iterator at;
+    const_iterator it;
     for (const Node* node = root_.get(); node != nullptr;) {
       if (Less{}(node->entry.first, key)) {
         node = node->right.get();
       } else {
-        at.path_.push_back(node);
+        it.path_.push_back(node);
         node = node->left.get();
       }
     }
-    return at;
+    return it;
   }
 
   // Whether both maps share one tree. If not, they may still be equal.
-  [[nodiscard]] bool shares_all_with(const PersistentMap& other) const { return root_ == other.root_; }
+  [[nodiscard]] bool shares_root_with(const PersistentMap& other) const { return root_ == other.root_; }
   [[nodiscard]] int height() const { return height_of(root_); }
 
   friend bool operator==(const PersistentMap& a, const PersistentMap& b) {
@@ -147,49 +147,49 @@ class PersistentMap {
   static int height_of(const NodePtr& node) { return node ? node->height : 0; }
 
   // Not inlined: inlined copies of these two functions accounted for a tenth of this library's code size.
-  [[gnu::noinline]] static NodePtr node_of(const value_type& entry, NodePtr left, NodePtr right) {
+  [[gnu::noinline]] static NodePtr make_node(const value_type& entry, NodePtr left, NodePtr right) {
     return std::make_shared<const Node>(entry, std::move(left), std::move(right));
   }
-  [[gnu::noinline]] static NodePtr balanced(const value_type& entry, NodePtr left, NodePtr right) {
-    const int lean = height_of(left) - height_of(right);
-    if (lean > 1) {
+  [[gnu::noinline]] static NodePtr rebalance(const value_type& entry, NodePtr left, NodePtr right) {
+    const int balance_factor = height_of(left) - height_of(right);
+    if (balance_factor > 1) {
       if (height_of(left->left) >= height_of(left->right))
-        return node_of(left->entry, left->left, node_of(entry, left->right, std::move(right)));
+        return make_node(left->entry, left->left, make_node(entry, left->right, std::move(right)));
       const NodePtr middle = left->right;
-      return node_of(middle->entry, node_of(left->entry, left->left, middle->left),
-                     node_of(entry, middle->right, std::move(right)));
+      return make_node(middle->entry, make_node(left->entry, left->left, middle->left),
+                       make_node(entry, middle->right, std::move(right)));
     }
-    if (lean < -1) {
+    if (balance_factor < -1) {
       if (height_of(right->right) >= height_of(right->left))
-        return node_of(right->entry, node_of(entry, std::move(left), right->left), right->right);
+        return make_node(right->entry, make_node(entry, std::move(left), right->left), right->right);
       const NodePtr middle = right->left;
-      return node_of(middle->entry, node_of(entry, std::move(left), middle->left),
-                     node_of(right->entry, middle->right, right->right));
+      return make_node(middle->entry, make_node(entry, std::move(left), middle->left),
+                       make_node(right->entry, middle->right, right->right));
     }
-    return node_of(entry, std::move(left), std::move(right));
+    return make_node(entry, std::move(left), std::move(right));
   }
-  static NodePtr inserted(const NodePtr& node, value_type&& entry, bool& is_new) {
+  static NodePtr insert_node(const NodePtr& node, value_type&& entry, bool& is_new) {
     if (!node) return std::make_shared<const Node>(std::move(entry), nullptr, nullptr);
     if (Less{}(entry.first, node->entry.first))
-      return balanced(node->entry, inserted(node->left, std::move(entry), is_new), node->right);
+      return rebalance(node->entry, insert_node(node->left, std::move(entry), is_new), node->right);
     if (Less{}(node->entry.first, entry.first))
-      return balanced(node->entry, node->left, inserted(node->right, std::move(entry), is_new));
+      return rebalance(node->entry, node->left, insert_node(node->right, std::move(entry), is_new));
     is_new = false;
     return std::make_shared<const Node>(std::move(entry), node->left, node->right);
   }
   template <class Lookup>
-  static NodePtr erased(const NodePtr& node, const Lookup& key) {
-    if (Less{}(key, node->entry.first)) return balanced(node->entry, erased(node->left, key), node->right);
-    if (Less{}(node->entry.first, key)) return balanced(node->entry, node->left, erased(node->right, key));
+  static NodePtr erase_node(const NodePtr& node, const Lookup& key) {
+    if (Less{}(key, node->entry.first)) return rebalance(node->entry, erase_node(node->left, key), node->right);
+    if (Less{}(node->entry.first, key)) return rebalance(node->entry, node->left, erase_node(node->right, key));
     if (!node->left) return node->right;
     if (!node->right) return node->left;
     const Node* next = node->right.get();
     while (next->left) next = next->left.get();
-    return balanced(next->entry, node->left, without_first(node->right));
+    return rebalance(next->entry, node->left, erase_min(node->right));
   }
-  static NodePtr without_first(const NodePtr& node) {
+  static NodePtr erase_min(const NodePtr& node) {
     if (!node->left) return node->right;
-    return balanced(node->entry, without_first(node->left), node->right);
+    return rebalance(node->entry, erase_min(node->left), node->right);
   }
 
   NodePtr root_;

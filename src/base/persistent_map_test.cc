@@ -14,7 +14,7 @@ TEST(PersistentMap, agrees_with_std_map_under_random_changes_and_preserves_old_c
   std::mt19937_64 random(7);
   PersistentMap<int, int> map;
   std::map<int, int> model;
-  std::vector<std::pair<PersistentMap<int, int>, std::map<int, int>>> kept;
+  std::vector<std::pair<PersistentMap<int, int>, std::map<int, int>>> snapshots;
   for (int step = 0; step < 20'000; ++step) {
     const int key = static_cast<int>(random() % 700);
     if (random() % 3 != 0) {
@@ -24,18 +24,18 @@ TEST(PersistentMap, agrees_with_std_map_under_random_changes_and_preserves_old_c
       EXPECT_EQ(map.erase(key), model.erase(key) == 1);
     }
     ASSERT_EQ(map.size(), model.size());
-    if (step % 997 == 0) kept.emplace_back(map, model);
+    if (step % 997 == 0) snapshots.emplace_back(map, model);
   }
-  kept.emplace_back(map, model);
-  for (const auto& [copy, as_it_was] : kept) {
-    EXPECT_TRUE(std::equal(copy.begin(), copy.end(), as_it_was.begin(), as_it_was.end()));
+  snapshots.emplace_back(map, model);
+  for (const auto& [copy, expected] : snapshots) {
+    EXPECT_TRUE(std::equal(copy.begin(), copy.end(), expected.begin(), expected.end()));
     for (int key = -1; key < 701; ++key) {
-      const auto found = as_it_was.find(key);
-      EXPECT_EQ(copy.contains(key), found != as_it_was.end());
-      const auto next = as_it_was.lower_bound(key);
-      const auto at = copy.lower_bound(key);
-      ASSERT_EQ(at == copy.end(), next == as_it_was.end());
-      if (next != as_it_was.end()) EXPECT_EQ(at->first, next->first);
+      const auto found = expected.find(key);
+      EXPECT_EQ(copy.contains(key), found != expected.end());
+      const auto next = expected.lower_bound(key);
+      const auto it = copy.lower_bound(key);
+      ASSERT_EQ(it == copy.end(), next == expected.end());
+      if (next != expected.end()) EXPECT_EQ(it->first, next->first);
     }
   }
 }
@@ -58,12 +58,12 @@ TEST(PersistentMap, finds_by_string_view) {
 }
 
 TEST(PersistentMap, equality_is_independent_of_insertion_order) {
-  PersistentMap<int, int> up;
-  PersistentMap<int, int> down;
-  for (int i = 0; i < 100; ++i) up.insert_or_assign(i, i), down.insert_or_assign(99 - i, 99 - i);
-  EXPECT_EQ(up, down);
-  down.insert_or_assign(5, 6);
-  EXPECT_NE(up, down);
+  PersistentMap<int, int> ascending;
+  PersistentMap<int, int> descending;
+  for (int i = 0; i < 100; ++i) ascending.insert_or_assign(i, i), descending.insert_or_assign(99 - i, 99 - i);
+  EXPECT_EQ(ascending, descending);
+  descending.insert_or_assign(5, 6);
+  EXPECT_NE(ascending, descending);
 }
 
 }  // namespace

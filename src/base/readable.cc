@@ -16,16 +16,16 @@ constexpr int64_t day_ms = 24 * hour_ms;
 
 }  // namespace
 
-std::string instant_text(int64_t ms_since_1970) {
+std::string format_timestamp(int64_t epoch_ms) {
   constexpr int64_t year_9999_ms = 253'402'300'799'999;
-  if (ms_since_1970 < 0) return "-";
-  if (ms_since_1970 > year_9999_ms) return fmt::format("@{}", ms_since_1970);
-  const auto seconds = static_cast<time_t>(ms_since_1970 / second_ms);
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), ms_since_1970 % second_ms);
+  if (epoch_ms < 0) return "-";
+  if (epoch_ms > year_9999_ms) return fmt::format("@{}", epoch_ms);
+  const auto seconds = static_cast<time_t>(epoch_ms / second_ms);
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), epoch_ms % second_ms);
 }
 
-std::string duration_text(int64_t duration_ms) {
-  if (duration_ms < 0) return "-" + duration_text(-duration_ms);
+std::string format_duration(int64_t duration_ms) {
+  if (duration_ms < 0) return "-" + format_duration(-duration_ms);
   if (duration_ms < second_ms) return fmt::format("{} ms", duration_ms);
   if (duration_ms < minute_ms) return fmt::format("{}.{} s", duration_ms / second_ms, duration_ms % second_ms / 100);
   if (duration_ms < hour_ms)
@@ -34,7 +34,7 @@ std::string duration_text(int64_t duration_ms) {
   return fmt::format("{}d {}h", duration_ms / day_ms, duration_ms % day_ms / hour_ms);
 }
 
-std::string size_text(uint64_t bytes) {
+std::string format_size(uint64_t bytes) {
   if (bytes < 1024) return fmt::format("{} B", bytes);
   constexpr std::array units{"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
   double value = static_cast<double>(bytes) / 1024;
@@ -43,7 +43,7 @@ std::string size_text(uint64_t bytes) {
   return fmt::format("{:.1f} {}", value, units[unit]);
 }
 
-std::string count_text(int64_t count) {
+std::string format_count(int64_t count) {
   std::string digits = fmt::format("{}", count);
   const size_t first = count < 0 ? 1 : 0;
   for (size_t i = digits.size(); i > first + 3;) {
@@ -53,8 +53,8 @@ std::string count_text(int64_t count) {
   return digits;
 }
 
-std::string counted(size_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count_text(static_cast<int64_t>(count)), noun, count == 1 ? "" : "s");
+std::string pluralize(size_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", format_count(static_cast<int64_t>(count)), noun, count == 1 ? "" : "s");
 }
 
 // Returns the length of the first character in bytes; 0 if it is not UTF-8.
@@ -65,21 +65,21 @@ static size_t first_character_bytes(std::string_view text) {
 }
 
 std::string printable(std::string_view text) {
-  std::string shown;
+  std::string escaped;
   while (!text.empty()) {
     const auto code = static_cast<unsigned char>(text.front());
     const size_t length = code < 0x80 ? 1 : first_character_bytes(text);
     if (code == '\n')
-      shown += "\\n";
+      escaped += "\\n";
     else if (code == '\t')
-      shown += "\\t";
+      escaped += "\\t";
     else if (code < 0x20 || code == 0x7F || length == 0)
-      shown += fmt::format("\\x{:02x}", code);
+      escaped += fmt::format("\\x{:02x}", code);
     else
-      shown += text.substr(0, length);
+      escaped += text.substr(0, length);
     text.remove_prefix(std::max<size_t>(length, 1));
   }
-  return shown;
+  return escaped;
 }
 
 std::string to_utf8(std::string text) {
@@ -102,14 +102,14 @@ bool is_utf8(std::string_view text) {
                           : lead >= 0xF0 && lead < 0xF5 ? 4
                                                         : 0;
     if (length == 0 || i + length > text.size()) return false;
-    uint32_t point = length == 1 ? lead : lead & (0x7FU >> length);
+    uint32_t code_point = length == 1 ? lead : lead & (0x7FU >> length);
     for (size_t j = 1; j < length; ++j) {
       const auto next = static_cast<unsigned char>(text[i + j]);
       if ((next & 0xC0) != 0x80) return false;
-      point = point << 6 | (next & 0x3F);
+      code_point = code_point << 6 | (next & 0x3F);
     }
-    const bool is_overlong = (length == 3 && point < 0x800) || (length == 4 && point < 0x10000);
-    if (is_overlong || point > 0x10FFFF || (point >= 0xD800 && point < 0xE000)) return false;
+    const bool is_overlong = (length == 3 && code_point < 0x800) || (length == 4 && code_point < 0x10000);
+    if (is_overlong || code_point > 0x10FFFF || (code_point >= 0xD800 && code_point < 0xE000)) return false;
     i += length;
   }
   return true;

@@ -8,15 +8,15 @@
 namespace moldau {
 
 // "2026-11-22T16:00:00.123Z", or "-" for a negative time.
-[[nodiscard]] std::string instant_text(int64_t ms_since_1970);
+[[nodiscard]] std::string format_timestamp(int64_t epoch_ms);
 // "850 ms", "12.5 s", "3m 20s", "2h 5m", "4d 3h"; rounded down.
-[[nodiscard]] std::string duration_text(int64_t duration_ms);
+[[nodiscard]] std::string format_duration(int64_t duration_ms);
 // "512 B", "1.5 KiB", "3.2 GiB".
-[[nodiscard]] std::string size_text(uint64_t bytes);
+[[nodiscard]] std::string format_size(uint64_t bytes);
 // "1,234,567".
-[[nodiscard]] std::string count_text(int64_t count);
+[[nodiscard]] std::string format_count(int64_t count);
 // "1 partition", "1,234 partitions".
-[[nodiscard]] std::string counted(size_t count, std::string_view noun);
+[[nodiscard]] std::string pluralize(size_t count, std::string_view noun);
 // Escapes control characters and invalid UTF-8 bytes as \n, \t or \xNN.
 [[nodiscard]] std::string printable(std::string_view text);
 [[nodiscard]] bool is_utf8(std::string_view text);

@@ -6,17 +6,17 @@ namespace moldau {
 namespace {
 
 TEST(Readable, formats_durations_sizes_and_counts) {
-  EXPECT_EQ(duration_text(850), "850 ms");
-  EXPECT_EQ(duration_text(12'560), "12.5 s");
-  EXPECT_EQ(duration_text(200'000), "3m 20s");
-  EXPECT_EQ(duration_text(90'000'000), "1d 1h");
-  EXPECT_EQ(size_text(512), "512 B");
-  EXPECT_EQ(size_text(1536), "1.5 KiB");
-  EXPECT_EQ(size_text(1024ULL * 1024 - 1), "1.0 MiB");
-  EXPECT_EQ(count_text(0), "0");
-  EXPECT_EQ(count_text(999), "999");
-  EXPECT_EQ(count_text(-1'234'567), "-1,234,567");
-  EXPECT_EQ(count_text(-123), "-123");
+  EXPECT_EQ(format_duration(850), "850 ms");
+  EXPECT_EQ(format_duration(12'560), "12.5 s");
+  EXPECT_EQ(format_duration(200'000), "3m 20s");
+  EXPECT_EQ(format_duration(90'000'000), "1d 1h");
+  EXPECT_EQ(format_size(512), "512 B");
+  EXPECT_EQ(format_size(1536), "1.5 KiB");
+  EXPECT_EQ(format_size(1024ULL * 1024 - 1), "1.0 MiB");
+  EXPECT_EQ(format_count(0), "0");
+  EXPECT_EQ(format_count(999), "999");
+  EXPECT_EQ(format_count(-1'234'567), "-1,234,567");
+  EXPECT_EQ(format_count(-123), "-123");
 }
 
 TEST(Readable, detects_and_replaces_invalid_utf8) {

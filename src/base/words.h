@@ -9,16 +9,18 @@
 
 namespace moldau {
 
-class Words {
+class TokenReader {
  public:
-  explicit Words(std::string_view text) : rest_(text) {}
+  explicit TokenReader(std::string_view text) : rest_(text) {}
 
   [[nodiscard]] bool failed() const { return failed_; }
-  [[nodiscard]] bool has_more() const { return !failed_ && rest_.find_first_not_of(spaces) != std::string_view::npos; }
+  [[nodiscard]] bool has_more() const {
+    return !failed_ && rest_.find_first_not_of(whitespace) != std::string_view::npos;
+  }
 
-  std::string_view word() {
-    rest_.remove_prefix(std::min(rest_.find_first_not_of(spaces), rest_.size()));
-    const std::string_view found = rest_.substr(0, rest_.find_first_of(spaces));
+  std::string_view token() {
+    rest_.remove_prefix(std::min(rest_.find_first_not_of(whitespace), rest_.size()));
+    const std::string_view found = rest_.substr(0, rest_.find_first_of(whitespace));
     rest_.remove_prefix(found.size());
     failed_ = failed_ || found.empty();
     return found;
@@ -26,17 +28,17 @@ class Words {
 
   template <class Integer = int64_t>
   Integer number() {
-    const std::string_view text = word();
+    const std::string_view text = token();
     Integer value = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
     failed_ = failed_ || error != std::errc{} || end != text.data() + text.size();
     return value;
   }
 
-  void expect(std::string_view wanted) { failed_ = word() != wanted || failed_; }
+  void expect(std::string_view expected) { failed_ = token() != expected || failed_; }
 
  private:
-  static constexpr std::string_view spaces = " \n";
+  static constexpr std::string_view whitespace = " \n";
 
   std::string_view rest_;
   bool failed_ = false;

@@ -21,7 +21,7 @@ runtime::task<Reply> through_gate(RequestContext& context) {
 template <ApiKey key, runtime::task<Reply> (*handle)(RequestContext&, Gate<key>)>
 constexpr Entry serve{key, through_gate<key, handle>};
 
-constexpr Entry served[] = {
+constexpr Entry handler_entries[] = {
     serve<ApiKey::produce, handle_produce>,
     serve<ApiKey::fetch, handle_fetch>,
     serve<ApiKey::list_offsets, handle_list_offsets>,
@@ -119,9 +119,9 @@ constexpr size_t table_size = 128;
 
 std::array<ApiHandler, table_size> make_table(ListenerRole role) {
   std::array<ApiHandler, table_size> table{};
-  for (const Entry& entry : served) {
+  for (const Entry& entry : handler_entries) {
     const protocol::ApiInfo& info = protocol::api_info(entry.key);
-    protocol::VersionRange versions = offered_versions(info, role);
+    protocol::VersionRange versions = advertised_versions(info, role);
     if (versions.is_empty()) continue;
     // ApiVersions advertises Produce from version 0, because old librdkafka releases detect features from that range
     // (KAFKA-18659). As in Kafka, only version 3 and later are served.
@@ -136,15 +136,15 @@ std::array<ApiHandler, table_size> make_table(ListenerRole role) {
 
 }  // namespace
 
-const protocol::VersionRange& offered_versions(const protocol::ApiInfo& api, ListenerRole role) {
+const protocol::VersionRange& advertised_versions(const protocol::ApiInfo& api, ListenerRole role) {
   return role == ListenerRole::broker ? api.broker_versions : api.controller_versions;
 }
 
 const ApiHandler& find_handler(int16_t api_key, ListenerRole role) {
-  static const auto of_broker = make_table(ListenerRole::broker);
-  static const auto of_controller = make_table(ListenerRole::controller);
+  static const auto broker_table = make_table(ListenerRole::broker);
+  static const auto controller_table = make_table(ListenerRole::controller);
   static const ApiHandler none{};
-  const auto& table = role == ListenerRole::broker ? of_broker : of_controller;
+  const auto& table = role == ListenerRole::broker ? broker_table : controller_table;
   return api_key >= 0 && static_cast<size_t>(api_key) < table_size ? table[static_cast<size_t>(api_key)] : none;
 }
 

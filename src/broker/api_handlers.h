@@ -25,7 +25,7 @@ struct ApiHandler {
 // Accepts any API key. The result's `handle` is null if this listener does not serve the API.
 [[nodiscard]] const ApiHandler& find_handler(int16_t api_key, ListenerRole role);
 // The versions that ApiVersions advertises; empty if the listener does not serve the API.
-[[nodiscard]] const protocol::VersionRange& offered_versions(const protocol::ApiInfo& api, ListenerRole role);
+[[nodiscard]] const protocol::VersionRange& advertised_versions(const protocol::ApiInfo& api, ListenerRole role);
 
 // Each handler receives the gate for its API. A handler that omits authorization fails to compile, because the
 // parameter is unused. For APIs that Kafka does not authorize either, the parameter is unnamed.

@@ -9,8 +9,8 @@ namespace moldau::broker {
 static constexpr const char* fetched_bytes_name = "moldau_partition_sent_bytes_total";
 
 static size_t session_slots(const replicas::Replicas& replicas) {
-  const int32_t of_node = replicas.config.fetch.max_incremental_fetch_session_cache_slots;
-  return static_cast<size_t>(std::max(of_node, 0)) / replicas.environment.shards().size();
+  const int32_t node_slots = replicas.config.fetch.max_incremental_fetch_session_cache_slots;
+  return static_cast<size_t>(std::max(node_slots, 0)) / replicas.environment.shards().size();
 }
 
 static size_t share_session_slots(const replicas::Replicas& replicas) {
@@ -31,23 +31,27 @@ static std::unique_ptr<security::Authorizer> make_authorizer(replicas::ReplicaSh
       *config, [&clock = shard.shard] { return clock.now_us() / 1000; }, count_denial);
 }
 
-ApiShard::ApiShard(replicas::ReplicaShard& of, SharedBuckets& buckets)
-    : replicas(of),
-      shard(of.shard),
-      authorizer(make_authorizer(of)),
-      refusals(of.metrics),
-      memory_plan(of.replicas.environment.memory_plan()),
-      request_memory(memory_plan.requests_bytes,
-                     [&of] { return of.replicas.environment.memory_alarm() >= AlarmLevel::no_new_members; }),
-      descriptions{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.descriptions_bytes},
-      fetch_sessions(session_slots(of.replicas), of.replicas.environment.random(), SessionMemory::of(memory_plan)),
-      partition_reads(
-          of.metrics.counter("moldau_fetch_partition_reads_total",
-                             "Partition reads for Fetch requests, including those that returned no records.")),
-      max_fetched_files(std::max<size_t>(
-          of.replicas.environment.descriptor_limit() / 16 / of.replicas.environment.shards().size(), 16)),
-      share_sessions(share_session_slots(of.replicas), of.shard.index(), SessionMemory::of(memory_plan)),
-      metered_clients(buckets, of.replicas.given_config, of.metrics) {}
+ApiShard::ApiShard(replicas::ReplicaShard& replica_shard, SharedBuckets& buckets)
+    : replicas(replica_shard),
+      shard(replica_shard.shard),
+      authorizer(make_authorizer(replica_shard)),
+      rejections(replica_shard.metrics),
+      memory_plan(replica_shard.replicas.environment.memory_plan()),
+      request_memory(
+          memory_plan.requests_bytes,
+          [&replica_shard] { return replica_shard.replicas.environment.memory_alarm() >= AlarmLevel::no_new_members; }),
+      describe_pool{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.descriptions_bytes},
+      fetch_sessions(session_slots(replica_shard.replicas), replica_shard.replicas.environment.random(),
+                     SessionMemory::of(memory_plan)),
+      partition_reads(replica_shard.metrics.counter(
+          "moldau_fetch_partition_reads_total",
+          "Partition reads for Fetch requests, including those that returned no records.")),
+      max_fetched_files(std::max<size_t>(replica_shard.replicas.environment.descriptor_limit() / 16 /
+                                             replica_shard.replicas.environment.shards().size(),
+                                         16)),
+      share_sessions(share_session_slots(replica_shard.replicas), replica_shard.shard.index(),
+                     SessionMemory::of(memory_plan)),
+      metered_clients(buckets, replica_shard.replicas.static_config, replica_shard.metrics) {}
 
 const metadata::MetadataImagePtr& ApiShard::image() const {
   static const metadata::MetadataImagePtr none = std::make_shared<const metadata::MetadataImage>();
@@ -59,7 +63,7 @@ static std::shared_ptr<Counter> fetched_counter(MetricRegistry& metrics, const s
                                 replicas::partition_labels(topic, partition));
 }
 
-void ApiShard::show_fetched(const std::string& topic, int32_t partition) {
+void ApiShard::register_fetch_metrics(const std::string& topic, int32_t partition) {
   (void)fetched_counter(replicas.metrics, topic, partition);
 }
 
@@ -76,7 +80,7 @@ void ApiShard::count_fetched(const replicas::PartitionKey& key, uint64_t bytes) 
   counter->add(bytes);
 }
 
-void ApiShard::forget_fetched(const metadata::Topic& topic) {
+void ApiShard::remove_fetch_metrics(const metadata::Topic& topic) {
   for (const metadata::Partition& partition : topic.partitions) {
     fetched_bytes_.erase({topic.id, partition.index});
     replicas.metrics.retire(fetched_bytes_name, replicas::partition_labels(topic.name, partition.index));
@@ -91,14 +95,14 @@ bool ApiShard::may_log_missing_topic() {
 }
 
 ApiMetrics& ApiShard::api_metrics(int16_t api_key) {
-  ApiMetrics& of_api = api_metrics_[static_cast<size_t>(api_key)];
-  if (of_api.requests == nullptr) {
+  ApiMetrics& entry = api_metrics_[static_cast<size_t>(api_key)];
+  if (entry.requests == nullptr) {
     const std::string name(protocol::find_api(api_key)->name);
-    of_api.requests = &replicas.metrics.counter("moldau_requests_total", "Requests completed.", {{"api", name}});
-    of_api.latency = &replicas.metrics.histogram("moldau_request_latency_seconds",
-                                                 "Time from request arrival to response.", {{"api", name}});
+    entry.requests = &replicas.metrics.counter("moldau_requests_total", "Requests completed.", {{"api", name}});
+    entry.latency = &replicas.metrics.histogram("moldau_request_latency_seconds",
+                                                "Time from request arrival to response.", {{"api", name}});
   }
-  return of_api;
+  return entry;
 }
 
 }  // namespace moldau::broker

@@ -33,11 +33,11 @@ class ApiShard {
   runtime::Shard& shard;
   std::unique_ptr<security::Authorizer> authorizer;  // consulted by every request's gate
   uint64_t acl_version = 0;                          // incremented on every ACL change
-  Refusals refusals;
+  RejectionLog rejections;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
-  protocol::ResponsePool descriptions;
-  DescriptionTurns description_turns;
+  protocol::ResponsePool describe_pool;
+  DescribeLimiter describe_limiter;
   runtime::Mutex regex_matching;  // see match_names.h
   FetchSessionCache fetch_sessions;
   Counter& partition_reads;  // partition reads for Fetch requests
@@ -53,10 +53,10 @@ class ApiShard {
   [[nodiscard]] const metadata::MetadataImagePtr& image() const;
   [[nodiscard]] ApiMetrics& api_metrics(int16_t api_key);
   // Registers the fetched-bytes counter, so that a new partition is reported as 0.
-  void show_fetched(const std::string& topic, int32_t partition);
+  void register_fetch_metrics(const std::string& topic, int32_t partition);
   // Counts bytes that were sent to connections on this shard. The partition may live on any shard.
   void count_fetched(const replicas::PartitionKey& key, uint64_t bytes);
-  void forget_fetched(const metadata::Topic& topic);
+  void remove_fetch_metrics(const metadata::Topic& topic);
   // Rate-limits logging of topic auto-creation failures, since clients retry several times per second.
   [[nodiscard]] bool may_log_missing_topic();
 

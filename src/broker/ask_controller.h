@@ -9,15 +9,15 @@ namespace moldau::broker {
 // On a broker listener, returns only after this node has applied the change, so that the client can read its own write.
 // On a controller listener, the client is another node, which waits for the change itself.
 template <class Request>
-[[nodiscard]] runtime::task<quorum::ControllerChannel::Response<Request>> ask_controller(const RequestContext& context,
-                                                                                         security::Authorized access,
-                                                                                         Request request) {
+[[nodiscard]] runtime::task<quorum::ControllerChannel::Response<Request>> call_controller(const RequestContext& context,
+                                                                                          security::Authorized access,
+                                                                                          Request request) {
   quorum::ControllerChannel& controller = context.broker.controller;
   const controller::Requester requester{context.connection.principal.name, context.client_id};
   if (context.connection.role != ListenerRole::controller)
-    co_return co_await controller.ask(access, std::move(request), context.version, &requester);
+    co_return co_await controller.send(access, std::move(request), context.version, &requester);
   auto response = co_await controller.serve(access, std::move(request), context.version, &requester);
-  context.connection.needs_another_controller = quorum::ControllerChannel::is_from_follower(response);
+  context.connection.got_not_controller = quorum::ControllerChannel::is_from_follower(response);
   co_return response;
 }
 

@@ -9,41 +9,42 @@ namespace moldau::broker {
 
 using runtime::task;
 
-Broker::Broker(replicas::Replicas& held, replicas::ReplicaMover& of_replicas, quorum::ControllerChannel& to_controller,
-               coordinators::GroupCoordinators& of_groups, coordinators::TransactionCoordinators& of_transactions,
-               coordinators::ShareCoordinators& of_shares, coordinators::ShareReaders& of_share_readers,
-               schedules::Schedules& of_schedules)
-    : replicas(held),
-      mover(of_replicas),
-      controller(to_controller),
-      groups(of_groups),
-      transactions(of_transactions),
-      shares(of_shares),
-      share_readers(of_share_readers),
-      schedules(of_schedules),
-      config(held.config),
-      quota_buckets{.home = held.first_shard().shard, .table = {}},
-      shards(held.environment.shards(),
-             [this, &held](const runtime::Shard& shard) {
-               return std::make_unique<ApiShard>(held.shards.of(shard), quota_buckets);
+Broker::Broker(replicas::Replicas& local_replicas, replicas::ReplicaMover& replica_mover,
+               quorum::ControllerChannel& controller_channel, coordinators::GroupCoordinators& group_coordinators,
+               coordinators::TransactionCoordinators& transaction_coordinators,
+               coordinators::ShareCoordinators& share_coordinators, coordinators::ShareReaders& readers,
+               schedules::Schedules& local_schedules)
+    : replicas(local_replicas),
+      mover(replica_mover),
+      controller(controller_channel),
+      groups(group_coordinators),
+      transactions(transaction_coordinators),
+      shares(share_coordinators),
+      share_readers(readers),
+      schedules(local_schedules),
+      config(local_replicas.config),
+      quota_buckets{.owner = local_replicas.first_shard().shard, .table = {}},
+      shards(local_replicas.environment.shards(),
+             [this, &local_replicas](const runtime::Shard& shard) {
+               return std::make_unique<ApiShard>(local_replicas.shards.of(shard), quota_buckets);
              }),
-      producer_ids(held, to_controller),
-      telemetry(telemetry::Limits::of(held.environment.memory_limit_bytes(), held.config.network.telemetry_max_bytes)) {
-}
+      producer_ids(local_replicas, controller_channel),
+      telemetry(telemetry::Limits::of(local_replicas.environment.memory_limit_bytes(),
+                                      local_replicas.config.network.telemetry_max_bytes)) {}
 
 ListenerRole Broker::role_of(std::string_view listener_name) const {
-  const auto& of_controller = config.network.controller_listeners;
-  const auto found = std::ranges::find(of_controller, listener_name, &metadata::ListenerEndpoint::name);
-  return found == of_controller.end() ? ListenerRole::broker : ListenerRole::controller;
+  const auto& controller_listeners = config.network.controller_listeners;
+  const auto found = std::ranges::find(controller_listeners, listener_name, &metadata::ListenerEndpoint::name);
+  return found == controller_listeners.end() ? ListenerRole::broker : ListenerRole::controller;
 }
 
 task<void> Broker::opened(replicas::ReplicaShard& shard, replicas::Partition& partition, const metadata::Partition&) {
-  shards.of(shard.shard).show_fetched(partition.topic(), partition.index());
+  shards.of(shard.shard).register_fetch_metrics(partition.topic(), partition.index());
   return runtime::ready();
 }
 
 void Broker::topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) {
-  for (const metadata::TopicPtr& topic : topics) shards.of(shard.shard).forget_fetched(*topic);
+  for (const metadata::TopicPtr& topic : topics) shards.of(shard.shard).remove_fetch_metrics(*topic);
 }
 
 task<void> Broker::acls_changed(const metadata::MetadataImage& image) {
@@ -51,7 +52,7 @@ task<void> Broker::acls_changed(const metadata::MetadataImage& image) {
   std::shared_ptr<const security::AclIndex> acls;
   co_await replicas.environment.run_off_shard([&] { acls = std::make_shared<const security::AclIndex>(image.acls); });
   co_await shards.on_all([&acls](ApiShard& shard) {
-    shard.authorizer->use(acls);
+    shard.authorizer->set_acls(acls);
     ++shard.acl_version;
   });
 }

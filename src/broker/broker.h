@@ -50,15 +50,15 @@ class Broker final : public replicas::Subscriber {
   std::string cluster_id;
   std::atomic<bool> is_unformatted{false};  // a voter without a cluster id rejects most requests
   // Validates a new configuration against local files. Set by the node; callable from any shard.
-  using CheckOfConfig = std::function<runtime::task<result<void, std::string>>(metadata::ConfigMap effective)>;
-  CheckOfConfig check_config;
+  using ConfigValidator = std::function<runtime::task<result<void, std::string>>(metadata::ConfigMap effective)>;
+  ConfigValidator validate_config;
   std::vector<metadata::ListenerEndpoint> advertised_listeners;  // port 0 is replaced by the bound port
   std::atomic<bool> ready{false};                                // recovered, registered and serving
 
   [[nodiscard]] ListenerRole role_of(std::string_view listener_name) const;
 
   runtime::task<void> opened(replicas::ReplicaShard& shard, replicas::Partition& partition,
-                             const metadata::Partition& described) override;
+                             const metadata::Partition& state) override;
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
   runtime::task<void> acls_changed(const metadata::MetadataImage& image) override;
 };

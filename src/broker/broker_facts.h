@@ -16,10 +16,10 @@
 
 namespace moldau::broker {
 
-struct LogFacts {
+struct LogStats {
   // Pointers into BrokerStats::image.
   const metadata::Topic* topic = nullptr;
-  const metadata::Partition* described = nullptr;
+  const metadata::Partition* state = nullptr;
   uint64_t size_bytes = 0;
   uint64_t segments = 0;
   int64_t start_offset = 0;
@@ -27,7 +27,7 @@ struct LogFacts {
   int64_t high_watermark = 0;
   int64_t unstable_records = 0;
   // Set only if this broker leads the partition.
-  bool is_led = false;
+  bool is_leader = false;
   bool is_under_replicated = false;
   bool is_under_min_isr = false;
   bool is_at_min_isr = false;
@@ -45,18 +45,18 @@ struct GroupOffset {
   std::optional<Lag> lag;  // null if this broker has no replica of the partition
 };
 
-struct TransactionFacts {
+struct TransactionStats {
   std::map<transactions::TransactionState, int> by_state;
   int64_t oldest_start_ms = INT64_MAX;  // among ongoing transactions
 };
 
-struct DirectoryFacts {
+struct DirectoryStats {
   std::string path;
-  std::string last_stop;  // the type of the previous shutdown
+  std::string last_shutdown;  // the type of the previous shutdown
   std::optional<runtime::DiskSpace> space;
 };
 
-struct BrokerFacts {
+struct BrokerStats {
   int32_t broker = -1;  // broker id
   metadata::MetadataImagePtr image;
   bool is_controller = false;
@@ -65,18 +65,18 @@ struct BrokerFacts {
   size_t missing_voters = 0;
   int64_t clock_ahead_ms = 0;
   int64_t wall_clock_ms = 0;
-  std::vector<std::vector<LogFacts>> logs;  // per shard; merging the lists would block shard 0 too long
+  std::vector<std::vector<LogStats>> logs;  // per shard; merging the lists would block shard 0 too long
   std::vector<GroupOffset> offsets;
   std::vector<std::pair<std::string, uint64_t>> members;  // member count by group
   size_t omitted_group_series = 0;                        // offsets and groups omitted to limit memory
   groups::GroupStats groups;
-  TransactionFacts transactions;
-  std::vector<DirectoryFacts> directories;
+  TransactionStats transactions;
+  std::vector<DirectoryStats> directories;
 };
 
-inline auto all_logs(const BrokerFacts& facts) { return std::views::join(facts.logs); }
+inline auto all_logs(const BrokerStats& stats) { return std::views::join(stats.logs); }
 
 // Must be called on shard 0.
-[[nodiscard]] runtime::task<BrokerFacts> measure_broker(Broker& broker);
+[[nodiscard]] runtime::task<BrokerStats> collect_broker_stats(Broker& broker);
 
 }  // namespace moldau::broker

@@ -12,7 +12,7 @@
 namespace moldau::broker {
 
 // The resource to authorize. Null for an unknown resource type, which is rejected with a different error.
-[[nodiscard]] inline std::optional<security::Resource> owner_of_config(int8_t config_type, std::string_view name) {
+[[nodiscard]] inline std::optional<security::Resource> config_acl_resource(int8_t config_type, std::string_view name) {
   switch (static_cast<metadata::ResourceType>(config_type)) {
     case metadata::ResourceType::topic:
       return security::Resource{security::ResourceType::topic, name};
@@ -29,7 +29,7 @@ namespace moldau::broker {
 }
 
 // The authorization error for a config resource type.
-[[nodiscard]] inline protocol::ErrorCode config_denial(int8_t config_type) {
+[[nodiscard]] inline protocol::ErrorCode config_authorization_error(int8_t config_type) {
   switch (static_cast<metadata::ResourceType>(config_type)) {
     case metadata::ResourceType::topic:
       return protocol::ErrorCode::topic_authorization_failed;

@@ -11,13 +11,13 @@ using protocol::ErrorCode;
 
 static constexpr int16_t create_topics_version = 7;
 
-static CreateTopicsRequest::CreatableTopic describe_topic(const Broker& broker, const std::string& name,
-                                                          bool is_for_coordinators) {
+static CreateTopicsRequest::CreatableTopic make_creatable_topic(const Broker& broker, const std::string& name,
+                                                                bool is_for_coordinators) {
   const metadata::NodeConfig& config = broker.config;
   CreateTopicsRequest::CreatableTopic topic;
   topic.name = name;
   // If num.partitions is not set on this broker, the controller's default applies.
-  topic.num_partitions = broker.replicas.given_config.contains("num.partitions") ? config.topics.num_partitions : -1;
+  topic.num_partitions = broker.replicas.static_config.contains("num.partitions") ? config.topics.num_partitions : -1;
   topic.replication_factor = config.topics.default_replication_factor;
   const auto set = [&topic](std::string key, std::string value) {
     auto& entry = topic.configs.emplace_back();
@@ -68,7 +68,7 @@ static CreateTopicsRequest::CreatableTopic describe_topic(const Broker& broker, 
   return topic;
 }
 
-static std::string_view factor_setting(std::string_view topic) {
+static std::string_view replication_factor_key(std::string_view topic) {
   if (topic == protocol::offsets_topic || topic == protocol::schedule_state_topic)
     return "offsets.topic.replication.factor";
   if (topic == protocol::transaction_state_topic) return "transaction.state.log.replication.factor";
@@ -79,8 +79,9 @@ static std::string_view factor_setting(std::string_view topic) {
 runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::string> names,
                                           const controller::Requester* requester) {
   CreateTopicsRequest request;
-  for (const std::string& name : names) request.topics.push_back(describe_topic(broker, name, requester == nullptr));
-  const protocol::CreateTopicsResponse response = co_await broker.controller.ask(
+  for (const std::string& name : names)
+    request.topics.push_back(make_creatable_topic(broker, name, requester == nullptr));
+  const protocol::CreateTopicsResponse response = co_await broker.controller.send(
       security::Authorized::as_node(), std::move(request), create_topics_version, requester);
   ApiShard& shard = broker.shards.of(runtime::Shard::current());
   for (const auto& topic : response.topics) {
@@ -91,7 +92,7 @@ runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::strin
       continue;
     std::string advice;
     if (error == ErrorCode::invalid_replication_factor)
-      advice = fmt::format(" Set {}=1 in server.properties", factor_setting(topic.name));
+      advice = fmt::format(" Set {}=1 in server.properties", replication_factor_key(topic.name));
     log_warning("cannot auto-create topic {}: {}{}", topic.name, topic.error_message.value_or(""), advice);
   }
 }

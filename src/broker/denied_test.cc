@@ -33,7 +33,7 @@ struct Case {
   int16_t version = 0;
   std::string name;
   Bytes request;
-  Bytes answer;
+  Bytes response;
 };
 
 Bytes from_hex(const std::string& text) {
@@ -46,20 +46,20 @@ Bytes from_hex(const std::string& text) {
 std::vector<Case> cases() {
   std::ifstream file(std::string(MOLDAU_SOURCE_DIR) + "/src/broker/testdata/denied.txt");
   std::vector<Case> all;
-  Case one;
+  Case test_case;
   std::string request;
-  std::string answer;
-  while (file >> one.api >> one.version >> one.name >> request >> answer) {
-    one.request = from_hex(request);
-    one.answer = from_hex(answer);
-    all.push_back(one);
+  std::string response;
+  while (file >> test_case.api >> test_case.version >> test_case.name >> request >> response) {
+    test_case.request = from_hex(request);
+    test_case.response = from_hex(response);
+    all.push_back(test_case);
   }
   return all;
 }
 
 // Error messages are compared only for successful responses and authorization failures.
-bool counts(const boost::json::object& answer) {
-  const auto code = static_cast<protocol::ErrorCode>(answer.at("errorCode").to_number<int16_t>());
+bool should_compare_message(const boost::json::object& response) {
+  const auto code = static_cast<protocol::ErrorCode>(response.at("errorCode").to_number<int16_t>());
   using enum protocol::ErrorCode;
   return code == none || code == topic_authorization_failed || code == group_authorization_failed ||
          code == cluster_authorization_failed;
@@ -70,21 +70,21 @@ boost::json::value sorted(const boost::json::value& value) {
   if (const auto* object = value.if_object()) {
     boost::json::object out;
     for (const auto& [key, member] : *object)
-      if (key != "errorMessage" || counts(*object)) out[key] = sorted(member);
+      if (key != "errorMessage" || should_compare_message(*object)) out[key] = sorted(member);
     return out;
   }
   const auto* array = value.if_array();
   if (array == nullptr) return value;
-  std::multiset<std::string> texts;
-  for (const auto& member : *array) texts.insert(boost::json::serialize(sorted(member)));
+  std::multiset<std::string> serialized;
+  for (const auto& member : *array) serialized.insert(boost::json::serialize(sorted(member)));
   boost::json::array out;
-  for (const std::string& text : texts) out.emplace_back(text);
+  for (const std::string& text : serialized) out.emplace_back(text);
   return out;
 }
 
 // Kafka's error message for some denials contains its request object.
-bool names_kafkas_objects(const Bytes& kafkas_answer) {
-  return as_text(kafkas_answer).find("Request Request(") != std::string_view::npos;
+bool contains_request_dump(const Bytes& kafka_response) {
+  return as_text(kafka_response).find("Request Request(") != std::string_view::npos;
 }
 
 void drop_messages(boost::json::value& value) {
@@ -96,14 +96,14 @@ void drop_messages(boost::json::value& value) {
   }
 }
 
-std::string described(const Case& one, const Bytes& answer) {
-  const auto* type = protocol::find_message_type(one.api + "Response");
-  protocol::Reader reader(answer);
+std::string normalized_response(const Case& test_case, const Bytes& response) {
+  const auto* type = protocol::find_message_type(test_case.api + "Response");
+  protocol::Reader reader(response);
   reader.int32();
-  const auto key = load_be<int16_t>(one.request.data());
-  if (protocol::find_api(key)->response_header_version(one.version) >= 1) reader.unsigned_varint();
-  auto json = type->decode_to_json(reader, one.version);
-  if (names_kafkas_objects(one.answer) && json) drop_messages(*json);
+  const auto key = load_be<int16_t>(test_case.request.data());
+  if (protocol::find_api(key)->response_header_version(test_case.version) >= 1) reader.unsigned_varint();
+  auto json = type->decode_to_json(reader, test_case.version);
+  if (contains_request_dump(test_case.response) && json) drop_messages(*json);
   return json ? boost::json::serialize(sorted(*json)) : "not decodable";
 }
 
@@ -121,35 +121,35 @@ void add_names(const boost::json::value& request, std::set<std::string>& names) 
   if (text != nullptr && !protocol::invalid_topic_name(*text)) names.emplace(*text);
 }
 
-std::set<std::string> names_in(const Case& one) {
-  protocol::Reader reader(one.request);
+std::set<std::string> names_in(const Case& test_case) {
+  protocol::Reader reader(test_case.request);
   const int16_t key = reader.int16();
   reader.int16();
   reader.int32();
   reader.nullable_string(false, true);
-  if (protocol::find_api(key)->request_header_version(one.version) >= 2) reader.unsigned_varint();
-  const auto json = protocol::find_message_type(one.api + "Request")->decode_to_json(reader, one.version);
+  if (protocol::find_api(key)->request_header_version(test_case.version) >= 2) reader.unsigned_varint();
+  const auto json = protocol::find_message_type(test_case.api + "Request")->decode_to_json(reader, test_case.version);
   std::set<std::string> names;
   if (json) add_names(*json, names);
   return names;
 }
 
 // Creates a topic and a group with a committed offset for every name that appears in a request.
-task<void> make_all_that_is_named(TestBroker& broker) {
+task<void> create_referenced_resources(TestBroker& broker) {
   std::set<std::string> names;
-  for (const Case& one : cases()) names.merge(names_in(one));
+  for (const Case& test_case : cases()) names.merge(names_in(test_case));
   EXPECT_GT(names.size(), 20U);
   for (const std::string& name : names) {
-    protocol::CreateTopicsRequest creating;
-    auto& topic = creating.topics.emplace_back();
+    protocol::CreateTopicsRequest create_request;
+    auto& topic = create_request.topics.emplace_back();
     topic.name = name;
     topic.num_partitions = topic.replication_factor = 1;
-    co_await broker.ask<protocol::CreateTopicsResponse>(creating);
-    protocol::OffsetCommitRequest committing;
-    committing.group_id = name;
-    committing.topics.emplace_back().name = name;
-    committing.topics.back().partitions.emplace_back().committed_offset = 5;
-    co_await broker.ask<protocol::OffsetCommitResponse>(committing, 9);
+    co_await broker.send<protocol::CreateTopicsResponse>(create_request);
+    protocol::OffsetCommitRequest commit_request;
+    commit_request.group_id = name;
+    commit_request.topics.emplace_back().name = name;
+    commit_request.topics.back().partitions.emplace_back().committed_offset = 5;
+    co_await broker.send<protocol::OffsetCommitResponse>(commit_request, 9);
   }
 }
 
@@ -162,60 +162,62 @@ task<void> disable_newer_groups(TestBroker& broker) {
     update.max_version_level = 0;
     update.upgrade_type = 2;  // safe downgrade
   }
-  EXPECT_EQ((co_await broker.ask<protocol::UpdateFeaturesResponse>(request)).error_code, protocol::ErrorCode::none);
+  EXPECT_EQ((co_await broker.send<protocol::UpdateFeaturesResponse>(request)).error_code, protocol::ErrorCode::none);
 }
 
-task<void> ask_all(TestBroker& broker) {
+task<void> check_all_cases(TestBroker& broker) {
   co_await disable_newer_groups(broker);
   broker.broker().cluster_id = "TW9sZGF1TW9sZGF1TW9sZA";  // the id of the recorded Kafka cluster
   deny_everything(broker.broker());
-  for (const Case& one : cases()) {
-    const Bytes answer = co_await broker.ask_frame(one.request);
-    EXPECT_EQ(described(one, answer), described(one, one.answer))
-        << one.api << " version " << one.version << ", " << one.name;
+  for (const Case& test_case : cases()) {
+    const Bytes response = co_await broker.send_frame(test_case.request);
+    EXPECT_EQ(normalized_response(test_case, response), normalized_response(test_case, test_case.response))
+        << test_case.api << " version " << test_case.version << ", " << test_case.name;
   }
 }
 
-TEST(DeniedCaller, gets_the_same_responses_as_from_kafka) { with_broker(ask_all); }
+TEST(DeniedCaller, gets_the_same_responses_as_from_kafka) { with_broker(check_all_cases); }
 
 // None of the requested topics and groups existed in the recorded Kafka cluster.
-task<void> ask_all_about_what_exists(TestBroker& broker) {
-  co_await make_all_that_is_named(broker);
-  co_await ask_all(broker);
+task<void> check_with_existing_resources(TestBroker& broker) {
+  co_await create_referenced_resources(broker);
+  co_await check_all_cases(broker);
 }
-TEST(DeniedCaller, cannot_detect_whether_resources_exist) { with_broker(ask_all_about_what_exists); }
+TEST(DeniedCaller, cannot_detect_whether_resources_exist) { with_broker(check_with_existing_resources); }
 
 // With share groups enabled, responses also must not depend on whether the groups and topics exist.
 TEST(DeniedCaller, cannot_detect_whether_share_groups_exist) {
-  const auto ask = [](TestBroker& broker, std::vector<std::string>& answers) -> task<void> {
+  const auto collect = [](TestBroker& broker, std::vector<std::string>& responses) -> task<void> {
     deny_everything(broker.broker());
-    for (const Case& one : cases())
-      if (one.api.contains("Share")) answers.push_back(described(one, co_await broker.ask_frame(one.request)));
+    for (const Case& test_case : cases())
+      if (test_case.api.contains("Share"))
+        responses.push_back(normalized_response(test_case, co_await broker.send_frame(test_case.request)));
   };
-  std::vector<std::string> of_none, of_all;
-  with_broker([&](TestBroker& broker) { return ask(broker, of_none); });
+  std::vector<std::string> without_resources, with_resources;
+  with_broker([&](TestBroker& broker) { return collect(broker, without_resources); });
   with_broker([&](TestBroker& broker) -> task<void> {
-    co_await make_all_that_is_named(broker);
-    co_await ask(broker, of_all);
+    co_await create_referenced_resources(broker);
+    co_await collect(broker, with_resources);
   });
-  EXPECT_GE(of_none.size(), 10U);
-  EXPECT_EQ(of_none, of_all);
+  EXPECT_GE(without_resources.size(), 10U);
+  EXPECT_EQ(without_resources, with_resources);
 }
 
-task<void> ask_as_a_node(TestBroker& broker) {
+task<void> check_cluster_action_apis(TestBroker& broker) {
   deny_everything(broker.broker());
   broker.client().role = ListenerRole::controller;
   broker.client().listener_name = "CONTROLLER";
-  int asked = 0;
+  int checked_apis = 0;
   for (const security::AccessLine& line : security::access_table) {
-    const auto is_of_nodes = [](const security::Check& check) {
+    const auto is_cluster_action = [](const security::Check& check) {
       return check.operation == security::Operation::cluster_action;
     };
     const auto key = static_cast<int16_t>(line.api);
     const broker::ApiHandler& handler = broker::find_handler(key, ListenerRole::controller);
-    if (handler.handle == nullptr || line.checks.empty() || !std::ranges::all_of(line.checks, is_of_nodes)) continue;
+    if (handler.handle == nullptr || line.checks.empty() || !std::ranges::all_of(line.checks, is_cluster_action))
+      continue;
     const protocol::ApiInfo& api = protocol::api_info(line.api);
-    ++asked;
+    ++checked_apis;
     const int16_t version = handler.versions.max;
     const auto* type = protocol::find_message_type(std::string(api.name) + "Request");
     protocol::Writer writer;
@@ -227,22 +229,23 @@ task<void> ask_as_a_node(TestBroker& broker) {
     void* const request = type->create();
     type->write_fields(writer, request, version);
     type->destroy(request);
-    const Case one{
-        .api = std::string(api.name), .version = version, .name = {}, .request = writer.take(), .answer = {}};
-    EXPECT_THAT(described(one, co_await broker.ask_frame(one.request)), ::testing::HasSubstr("\"errorCode\":31"))
+    const Case test_case{
+        .api = std::string(api.name), .version = version, .name = {}, .request = writer.take(), .response = {}};
+    EXPECT_THAT(normalized_response(test_case, co_await broker.send_frame(test_case.request)),
+                ::testing::HasSubstr("\"errorCode\":31"))
         << api.name;
   }
-  EXPECT_GT(asked, 10);
+  EXPECT_GT(checked_apis, 10);
 }
-TEST(DeniedCaller, cannot_call_cluster_action_apis) { with_broker(ask_as_a_node); }
+TEST(DeniedCaller, cannot_call_cluster_action_apis) { with_broker(check_cluster_action_apis); }
 
 TEST(DeniedCaller, is_covered_for_every_api_that_is_served) {
-  std::set<std::string> shown;
-  for (const Case& one : cases()) shown.insert(one.api);
+  std::set<std::string> covered;
+  for (const Case& test_case : cases()) covered.insert(test_case.api);
   for (const security::AccessLine& line : security::access_table) {
     const auto& handler = broker::find_handler(static_cast<int16_t>(line.api), broker::ListenerRole::broker);
     if (handler.handle != nullptr && !line.checks.empty())
-      EXPECT_TRUE(shown.contains(handler.name)) << handler.name << " has no case in denied.txt";
+      EXPECT_TRUE(covered.contains(handler.name)) << handler.name << " has no case in denied.txt";
   }
 }
 

@@ -23,29 +23,30 @@ namespace moldau::broker {
          key == describe_log_dirs;
 }
 
-class DescriptionTurns {
+class DescribeLimiter {
  public:
   template <class Result>
   [[nodiscard]] runtime::task<Result> run(runtime::task<Result> work) {
     const runtime::Shard& shard = runtime::Shard::current();
-    auto turn = ends_us_.begin();
+    auto slot = slot_deadlines_us_.begin();
     {
-      const runtime::Mutex::Held first = co_await queue_.lock();
-      while (turn = std::ranges::min_element(ends_us_), *turn > shard.now_us()) (void)co_await ended_.wait_until(*turn);
+      const runtime::Mutex::Guard lock = co_await queue_.lock();
+      while (slot = std::ranges::min_element(slot_deadlines_us_), *slot > shard.now_us())
+        (void)co_await released_.wait_until(*slot);
     }
-    const int64_t end_us = *turn = shard.now_us() + turn_us;
+    const int64_t end_us = *slot = shard.now_us() + slot_timeout_us;
     Result result = co_await std::move(work);
-    if (*turn == end_us) *turn = 0;
-    ended_.notify_one();
+    if (*slot == end_us) *slot = 0;
+    released_.notify_one();
     co_return result;
   }
 
  private:
-  static constexpr int64_t turn_us = 100'000;
+  static constexpr int64_t slot_timeout_us = 100'000;
 
-  std::array<int64_t, 3> ends_us_{};
+  std::array<int64_t, 3> slot_deadlines_us_{};
   runtime::Mutex queue_;
-  runtime::Signal ended_;
+  runtime::Signal released_;
 };
 
 }  // namespace moldau::broker

@@ -19,9 +19,9 @@ bool may_overlap(ByteView frame) {
   return key == static_cast<int16_t>(ApiKey::produce) || key == static_cast<int16_t>(ApiKey::fetch);
 }
 
-static Reply refuse(RefusalKind kind, std::string detail) {
+static Reply reject(RejectionKind kind, std::string detail) {
   Reply reply;
-  reply.refusal = Refusal{kind, std::move(detail)};
+  reply.rejection = Rejection{kind, std::move(detail)};
   return reply;
 }
 
@@ -32,34 +32,36 @@ static bool is_forwarded_whole(const protocol::ApiInfo& api) {
 
 // The controller authorizes the client and returns a complete response, including the header (KIP-590).
 static task<Reply> forward(RequestContext& context, ByteView frame) {
-  auto answer = co_await context.broker.controller.forward(
+  auto response = co_await context.broker.controller.forward(
       {.frame = frame, .principal = &context.connection.principal, .client_host = context.connection.peer.host});
-  if (!answer)
-    co_return refuse(RefusalKind::unanswered, fmt::format("cannot forward {} to the controller: {}",
-                                                          protocol::api_info(static_cast<ApiKey>(context.api_key)).name,
-                                                          protocol::error_message(answer.error())));
+  if (!response)
+    co_return reject(RejectionKind::unanswered,
+                     fmt::format("cannot forward {} to the controller: {}",
+                                 protocol::api_info(static_cast<ApiKey>(context.api_key)).name,
+                                 protocol::error_message(response.error())));
   protocol::Writer writer;
-  writer.int32(static_cast<int32_t>(answer->size()));
-  writer.raw(*answer);
+  writer.int32(static_cast<int32_t>(response->size()));
+  writer.raw(*response);
   Reply reply;
   reply.frame = writer.take();
   co_return reply;
 }
 
 // After SaslHandshake version 0, SASL tokens are exchanged without Kafka headers.
-static task<Reply> answer_bare_token(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView token) {
-  const auto progress = co_await take_sasl_token(broker, shard, connection, token);
+static task<Reply> handle_raw_sasl_token(Broker& broker, ApiShard& shard, ClientConnection& connection,
+                                         ByteView token) {
+  const auto progress = co_await process_sasl_token(broker, shard, connection, token);
   Reply reply;
-  reply.closes = !progress;
+  reply.close_connection = !progress;
   if (!progress) co_return reply;
   protocol::Writer writer;
-  writer.int32(static_cast<int32_t>(progress->answer.size()));
-  writer.raw(progress->answer);
+  writer.int32(static_cast<int32_t>(progress->challenge.size()));
+  writer.raw(progress->challenge);
   reply.frame = writer.take();
   co_return reply;
 }
 
-static Reply refuse_before_login(RequestContext& context) {
+static Reply reject_unauthenticated(RequestContext& context) {
   const ClientConnection& connection = context.connection;
   const std::string_view name = protocol::api_info(static_cast<ApiKey>(context.api_key)).name;
   if (context.api_key == static_cast<int16_t>(ApiKey::api_versions) && connection.sasl->is_exchanging()) {
@@ -67,15 +69,15 @@ static Reply refuse_before_login(RequestContext& context) {
     response.error_code = protocol::ErrorCode::illegal_sasl_state;
     context.version = 0;  // the only version that every client can parse
     Reply reply = make_reply(context, response);
-    reply.closes = true;
+    reply.close_connection = true;
     return reply;
   }
   if (connection.sasl->is_expired(context.received_us))
-    return refuse(
-        RefusalKind::authentication,
+    return reject(
+        RejectionKind::authentication,
         fmt::format("received {} after the SASL session expired; clients must re-authenticate before it expires",
                     name));
-  return refuse(RefusalKind::authentication,
+  return reject(RejectionKind::authentication,
                 fmt::format("received {} before SASL authentication, which listener {} requires: set security.protocol "
                             "and sasl.mechanism in the client",
                             name, connection.listener_name));
@@ -92,28 +94,28 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   context.received_us = shard.shard.now_us();
   const int64_t started_us = shard.shard.read_clock_us();
 
-  if (connection.sasl != nullptr && connection.sasl->expects_bare_token())
-    co_return co_await answer_bare_token(broker, shard, connection, frame);
+  if (connection.sasl != nullptr && connection.sasl->expects_raw_token())
+    co_return co_await handle_raw_sasl_token(broker, shard, connection, frame);
   protocol::Reader reader(frame);
   context.api_key = reader.int16();
   context.version = reader.int16();
   context.correlation_id = reader.int32();
   if (reader.failed())
-    co_return refuse(RefusalKind::header,
+    co_return reject(RejectionKind::header,
                      fmt::format("the frame ({} bytes) is too short for a request header", frame.size()));
 
   const ApiHandler& handler = find_handler(context.api_key, connection.role);
   if (handler.handle == nullptr)
-    co_return refuse(RefusalKind::unknown_api, fmt::format("unknown or unsupported API key {}", context.api_key));
+    co_return reject(RejectionKind::unknown_api, fmt::format("unknown or unsupported API key {}", context.api_key));
   if (connection.sasl != nullptr &&
       !connection.sasl->may_send(static_cast<ApiKey>(context.api_key), context.received_us))
-    co_return refuse_before_login(context);
+    co_return reject_unauthenticated(context);
   if (broker.is_unformatted && !is_served_unformatted(static_cast<ApiKey>(context.api_key)))
-    co_return refuse(RefusalKind::unanswered, "this node has not joined a cluster yet");
+    co_return reject(RejectionKind::unanswered, "this node has not joined a cluster yet");
   // ApiVersions responds to any version, because clients use it to discover the supported versions (KIP-511).
   const bool is_api_versions = context.api_key == static_cast<int16_t>(ApiKey::api_versions);
   if (!handler.versions.contains(context.version) && !is_api_versions)
-    co_return refuse(RefusalKind::unsupported_version,
+    co_return reject(RejectionKind::unsupported_version,
                      fmt::format("unsupported version {} of {}; versions {} to {} are supported", context.version,
                                  handler.name, handler.versions.min, handler.versions.max));
 
@@ -124,18 +126,18 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
     reader.unknown_tagged_fields(ignored);
   }
   if (reader.failed())
-    co_return refuse(RefusalKind::header, fmt::format("malformed request header: {}", reader.error().to_string()));
+    co_return reject(RejectionKind::header, fmt::format("malformed request header: {}", reader.error().to_string()));
   context.body = reader.rest();
 
   const bool is_for_controller =
       is_forwarded_whole(api) && connection.role == ListenerRole::broker && broker.controller.is_remote();
-  task<Reply> answer = is_for_controller                 ? forward(context, frame)
-                       : describes_stored_state(api.key) ? shard.description_turns.run(handler.handle(context))
-                                                         : handler.handle(context);
+  task<Reply> work = is_for_controller                 ? forward(context, frame)
+                     : describes_stored_state(api.key) ? shard.describe_limiter.run(handler.handle(context))
+                                                       : handler.handle(context);
   // Unauthenticated clients must not consume another client's quota or fill memory with client ids.
-  const bool is_known = connection.sasl == nullptr || connection.sasl->is_authenticated();
-  const bool has_quotas = is_known && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
-  Reply reply = co_await (has_quotas ? serve_metered(context, std::move(answer)) : std::move(answer));
+  const bool is_authenticated = connection.sasl == nullptr || connection.sasl->is_authenticated();
+  const bool has_quotas = is_authenticated && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
+  Reply reply = co_await (has_quotas ? serve_metered(context, std::move(work)) : std::move(work));
   ApiMetrics& metrics = shard.api_metrics(context.api_key);
   metrics.latency->record_us(shard.shard.read_clock_us() - started_us);
   metrics.requests->add();

@@ -47,7 +47,7 @@ void FetchQueue::remove_idle() {
 std::vector<FetchItem*> FetchQueue::unread(bool watches) {
   fired_->with([this](FiredList& fired) {
     for (const auto& watch : fired.watches)
-      if (!watch->is_over()) add(watch->item_);
+      if (!watch->is_done()) add(watch->item_);
     fired.watches.clear();
   });
   if (!std::ranges::is_sorted(items_, {}, &FetchItem::rank)) std::ranges::sort(items_, {}, &FetchItem::rank);

@@ -43,7 +43,7 @@ struct FetchItem {
   FetchItem& operator=(const FetchItem&) = delete;
   ~FetchItem() { drop_watch(); }
   void drop_watch() {
-    if (watch != nullptr) std::exchange(watch, nullptr)->abandon();
+    if (watch != nullptr) std::exchange(watch, nullptr)->cancel();
   }
 
   std::string topic;
@@ -56,8 +56,8 @@ struct FetchItem {
   int64_t log_start_offset = -1;  // sent by followers; -1 for consumers
 
   // The values in the last response; -1 makes the next response include the partition.
-  int64_t told_high_watermark = -1;
-  int64_t told_log_start_offset = -1;
+  int64_t sent_high_watermark = -1;
+  int64_t sent_log_start_offset = -1;
 
   // The log offsets observed by the last read.
   struct Offsets {
@@ -65,7 +65,7 @@ struct FetchItem {
     int64_t last_stable_offset = -1;
     int64_t log_start_offset = -1;
   };
-  Offsets seen;
+  Offsets last_offsets;
   int64_t idle_offset = -1;  // the fetch offset at which a consumer is caught up until the watch fires; -1 if unknown
   std::shared_ptr<ItemWatch> watch;
   uint64_t rank = 0;  // position in the read order

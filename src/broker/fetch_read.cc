@@ -28,40 +28,40 @@ struct FetchCall {
   FetchItem* item = nullptr;
   FetchedPartition* result = nullptr;
   Budget* budget = nullptr;  // the budget of the partition's owning shard
-  const FetchTerms* terms = nullptr;
+  const FetchOptions* options = nullptr;
   const metadata::MetadataImage* image = nullptr;
 
   // Followers fetch from the leader, and their fetches confirm its leadership. While there is no leader, replicas
   // recover missing records from each other (replicas/unclean_shutdown.h). Consumers may fetch from any replica
   // (KIP-392).
   [[nodiscard]] bool accepts(const Partition& partition) const {
-    if (terms->follower) return partition.is_leader() || partition.leader_id() == metadata::no_leader;
-    return partition.is_leader() ? partition.may_serve_as_leader() : terms->version >= first_version_from_followers;
+    if (options->follower) return partition.is_leader() || partition.leader_id() == metadata::no_leader;
+    return partition.is_leader() ? partition.may_serve_as_leader() : options->version >= first_version_from_followers;
   }
 
   [[nodiscard]] task<void> run(Partition& partition) const { return read_one(*this, partition); }
-  void reject(ErrorCode error) const { broker::refuse(*result, error); }
+  void reject(ErrorCode error) const { broker::reject(*result, error); }
 
  private:
   static task<void> read_one(const FetchCall& call, Partition& partition);
 };
 
-void take(FetchedPartition& result, replicas::ReadAnswer read, bool read_committed) {
-  auto& answer = result.answer;
-  answer.high_watermark = read.high_watermark;
-  answer.last_stable_offset = read.last_stable_offset;
-  answer.log_start_offset = read.log_start_offset;
-  answer.aborted_transactions.reset();
-  if (read.divergence) {
-    answer.diverging_epoch.epoch = read.divergence->epoch;
-    answer.diverging_epoch.end_offset = read.divergence->end_offset;
-    result.ends_wait = true;
+void set_read_result(FetchedPartition& result, replicas::ReadResult read, bool read_committed) {
+  auto& data = result.data;
+  data.high_watermark = read.high_watermark;
+  data.last_stable_offset = read.last_stable_offset;
+  data.log_start_offset = read.log_start_offset;
+  data.aborted_transactions.reset();
+  if (read.diverging_epoch) {
+    data.diverging_epoch.epoch = read.diverging_epoch->epoch;
+    data.diverging_epoch.end_offset = read.diverging_epoch->end_offset;
+    result.completes_fetch = true;
     return;
   }
   if (read_committed) {
-    answer.aborted_transactions.emplace();
+    data.aborted_transactions.emplace();
     for (const storage::AbortedRange& aborted : read.aborted) {
-      auto& entry = answer.aborted_transactions->emplace_back();
+      auto& entry = data.aborted_transactions->emplace_back();
       entry.producer_id = aborted.producer_id.value();
       entry.first_offset = aborted.first_offset.value();
     }
@@ -83,15 +83,15 @@ void drop_records(FetchedPartition& result) {
 int32_t preferred_replica(const Partition& partition, const metadata::MetadataImage& image, std::string_view rack,
                           std::string_view listener, Offset offset) {
   if (!partition.is_leader()) return -1;
-  const auto is_near = [&](int32_t id) {
+  const auto is_in_rack = [&](int32_t id) {
     const metadata::Broker* broker = image.find_broker(id);
     return broker != nullptr && broker->rack == rack && !broker->fenced && broker->find_endpoint(listener) != nullptr;
   };
-  if (is_near(partition.leader_id())) return -1;
+  if (is_in_rack(partition.leader_id())) return -1;
   const replication::Follower* best = nullptr;
-  for (const replication::Follower& follower : partition.leading()->followers()) {
+  for (const replication::Follower& follower : partition.leader_state()->followers()) {
     const bool has_offset = follower.log_start <= offset && offset <= follower.log_end;
-    if (!follower.is_in_isr || !has_offset || !is_near(follower.broker)) continue;
+    if (!follower.is_in_isr || !has_offset || !is_in_rack(follower.broker)) continue;
     if (best == nullptr || follower.log_end > best->log_end) best = &follower;
   }
   return best == nullptr ? -1 : best->broker;
@@ -104,67 +104,67 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   if (const ErrorCode fenced = partition.check_leader_epoch(item.current_leader_epoch); fenced != ErrorCode::none)
     co_return call.reject(fenced);
   // Arm the watch before the read, which may suspend, so that no change is missed.
-  if (item.watch != nullptr && item.watch->arm()) partition.add_watch(item.watch, call.terms->follower.has_value());
+  if (item.watch != nullptr && item.watch->arm()) partition.add_watch(item.watch, call.options->follower.has_value());
   const auto item_max_bytes = static_cast<uint64_t>(std::max(item.max_bytes, 0));
-  replicas::ReadTerms terms{.last_fetched_epoch = item.last_fetched_epoch,
-                            .read_committed = call.terms->read_committed,
-                            .max_bytes = std::min(call.budget->bytes, item_max_bytes),
-                            .at_least_one = !call.budget->has_data,
-                            .max_copied_bytes = call.budget->copied_bytes};
-  if (call.terms->follower)
-    terms.follower = {.broker = call.terms->follower->first,
-                      .broker_epoch = call.terms->follower->second,
-                      .log_start = Offset(item.log_start_offset),
-                      .watch = item.watch.get()};
-  if (!call.terms->rack.empty()) {
-    call.result->answer.preferred_read_replica =
-        preferred_replica(partition, *call.image, call.terms->rack, call.terms->listener, Offset(item.fetch_offset));
-    if (call.result->answer.preferred_read_replica >= 0) {
-      terms.max_bytes = 0;
-      partition.note_follower_reader();
+  replicas::ReadOptions options{.last_fetched_epoch = item.last_fetched_epoch,
+                                .read_committed = call.options->read_committed,
+                                .max_bytes = std::min(call.budget->bytes, item_max_bytes),
+                                .min_one_batch = !call.budget->has_data,
+                                .max_copied_bytes = call.budget->copied_bytes};
+  if (call.options->follower)
+    options.follower = {.broker = call.options->follower->first,
+                        .broker_epoch = call.options->follower->second,
+                        .log_start = Offset(item.log_start_offset),
+                        .watch = item.watch.get()};
+  if (!call.options->rack.empty()) {
+    call.result->data.preferred_read_replica = preferred_replica(partition, *call.image, call.options->rack,
+                                                                 call.options->listener, Offset(item.fetch_offset));
+    if (call.result->data.preferred_read_replica >= 0) {
+      options.max_bytes = 0;
+      partition.record_follower_reader();
     }
   }
-  const auto held = partition.shared_from_this();  // the partition may be deleted during the read
-  replicas::ReadAnswer read = co_await partition.read(Offset(item.fetch_offset), std::move(terms));
+  const auto keep_alive = partition.shared_from_this();  // the partition may be deleted during the read
+  replicas::ReadResult read = co_await partition.read(Offset(item.fetch_offset), std::move(options));
   if (read.error != ErrorCode::none) {
-    call.result->answer.aborted_transactions.reset();
-    const bool is_from_broker = call.terms->follower || call.terms->is_debugging;
+    call.result->data.aborted_transactions.reset();
+    const bool is_from_broker = call.options->follower || call.options->is_debugging;
     co_return call.reject(is_from_broker ? read.error : partition.error_for_consumer(read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
   if (read.file != nullptr && --call.budget->files == 0) {
     call.budget->bytes = 0;
-    call.result->ends_wait = true;
+    call.result->completes_fetch = true;
   }
   call.budget->copied_bytes -= read.bytes.size();
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
-  item.seen = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
-  item.is_idle = read.is_idle && call.result->answer.preferred_read_replica < 0;
-  if (read.size_bytes > 0 && !call.terms->follower && call.terms->rack.empty())
-    item.idle_offset = call.terms->read_committed ? read.last_stable_offset : read.high_watermark;
+  item.last_offsets = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
+  item.is_idle = read.is_idle && call.result->data.preferred_read_replica < 0;
+  if (read.size_bytes > 0 && !call.options->follower && call.options->rack.empty())
+    item.idle_offset = call.options->read_committed ? read.last_stable_offset : read.high_watermark;
   // Propagate a new high watermark immediately if consumers fetch from followers (KIP-392). This requires a session:
   // without one, the last sent value is unknown, and the follower would fetch in a tight loop.
-  if (call.terms->follower && partition.has_follower_readers() && item.told_high_watermark >= 0)
-    call.result->ends_wait |= read.high_watermark != item.told_high_watermark;
-  call.result->is_throttled = call.terms->follower && partition.is_throttled_as_leader();
-  take(*call.result, std::move(read), call.terms->read_committed);
-  if (call.result->answer.preferred_read_replica >= 0) {  // redirect the consumer
+  if (call.options->follower && partition.has_follower_readers() && item.sent_high_watermark >= 0)
+    call.result->completes_fetch |= read.high_watermark != item.sent_high_watermark;
+  call.result->is_throttled = call.options->follower && partition.is_throttled_as_leader();
+  set_read_result(*call.result, std::move(read), call.options->read_committed);
+  if (call.result->data.preferred_read_replica >= 0) {  // redirect the consumer
     drop_records(*call.result);
-    call.result->ends_wait = true;
+    call.result->completes_fetch = true;
   }
 }
 
 // Each shard reads with the full budget, so enforce the total here, in item order. The first partition with data is
 // always kept, so that an oversized batch cannot stall the consumer (KIP-74).
-void keep_within(std::vector<FetchedPartition>& results, uint64_t budget_bytes,
-                 replicas::ReplicationThrottle& throttle) {
+void enforce_fetch_budget(std::vector<FetchedPartition>& results, uint64_t budget_bytes,
+                          replicas::ReplicationThrottle& throttle) {
   bool has_data = false;
   for (FetchedPartition& result : results) {
     if (result.size_bytes == 0) continue;
     if (has_data && result.size_bytes > budget_bytes) {
       if (result.is_throttled && !MOLDAU_MUTANT("unsent-records-throttled")) throttle.refund(result.size_bytes);
       drop_records(result);
-      result.answer.aborted_transactions.reset();
+      result.data.aborted_transactions.reset();
       continue;
     }
     budget_bytes -= std::min(budget_bytes, result.size_bytes);
@@ -174,58 +174,58 @@ void keep_within(std::vector<FetchedPartition>& results, uint64_t budget_bytes,
 
 }  // namespace
 
-void refuse(FetchedPartition& result, ErrorCode error) {
-  result.answer.error_code = error;
-  result.answer.high_watermark = -1;
-  result.answer.last_stable_offset = -1;
-  result.answer.log_start_offset = -1;
-  result.ends_wait = true;
+void reject(FetchedPartition& result, ErrorCode error) {
+  result.data.error_code = error;
+  result.data.high_watermark = -1;
+  result.data.last_stable_offset = -1;
+  result.data.log_start_offset = -1;
+  result.completes_fetch = true;
 }
 
 FetchedPartition idle_result(const FetchItem& item, bool read_committed) {
   FetchedPartition result;
-  result.answer.partition_index = item.partition;
-  take(result,
-       {.high_watermark = item.seen.high_watermark,
-        .last_stable_offset = item.seen.last_stable_offset,
-        .log_start_offset = item.seen.log_start_offset},
-       read_committed);
+  result.data.partition_index = item.partition;
+  set_read_result(result,
+                  {.high_watermark = item.last_offsets.high_watermark,
+                   .last_stable_offset = item.last_offsets.last_stable_offset,
+                   .log_start_offset = item.last_offsets.log_start_offset},
+                  read_committed);
   return result;
 }
 
 task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas, std::span<FetchItem* const> items,
                                                     const metadata::MetadataImage& image,
                                                     security::Gate<protocol::ApiKey::fetch> gate,
-                                                    const FetchTerms& terms) {
-  const auto budget_bytes = static_cast<uint64_t>(std::max(terms.max_bytes, 0));
+                                                    const FetchOptions& options) {
+  const auto budget_bytes = static_cast<uint64_t>(std::max(options.max_bytes, 0));
   std::vector<FetchedPartition> results(items.size());
-  std::vector<Budget> budgets(replicas.shards.size(), {.bytes = budget_bytes, .files = terms.max_files});
+  std::vector<Budget> budgets(replicas.shards.size(), {.bytes = budget_bytes, .files = options.max_files});
   std::vector<FetchCall> calls;
   calls.reserve(results.size());
-  const bool by_id = terms.version >= first_fetch_read_version_by_id;
+  const bool by_id = options.version >= first_fetch_read_version_by_id;
   for (size_t i = 0; i < results.size(); ++i) {
     FetchItem& item = *items[i];
-    results[i].answer.partition_index = item.partition;
+    results[i].data.partition_index = item.partition;
     const auto resolved = resolve_topic<security::Operation::read>(gate, image, item.topic,
                                                                    by_id ? std::optional(item.topic_id) : std::nullopt);
     if (!resolved) {
-      refuse(results[i], resolved.error());
+      reject(results[i], resolved.error());
     } else if (!resolved->has(item.partition)) {
-      refuse(results[i], ErrorCode::unknown_topic_or_partition);
+      reject(results[i], ErrorCode::unknown_topic_or_partition);
     } else {
       results[i].topic_id = resolved->topic->id;
-      const runtime::Shard& home = replicas.home_of(resolved->topic->id, item.partition).shard;
+      const runtime::Shard& owner = replicas.shard_of(resolved->topic->id, item.partition).shard;
       calls.push_back({.access = resolved->access,
                        .key = {resolved->topic->id, item.partition},
                        .item = &item,
                        .result = &results[i],
-                       .budget = &budgets[static_cast<size_t>(home.index())],
-                       .terms = &terms,
+                       .budget = &budgets[static_cast<size_t>(owner.index())],
+                       .options = &options,
                        .image = &image});
     }
   }
-  co_await call_partitions(replicas, std::move(calls), terms.payer);
-  if (replicas.shards.size() > 1) keep_within(results, budget_bytes, replicas.leader_throttle);
+  co_await call_partitions(replicas, std::move(calls), options.metered_client);
+  if (replicas.shards.size() > 1) enforce_fetch_budget(results, budget_bytes, replicas.leader_throttle);
   co_return results;
 }
 

@@ -16,30 +16,30 @@ namespace moldau::broker {
 
 // The result for one partition. Its records are either a file range or `bytes`.
 struct FetchedPartition {
-  protocol::FetchResponse::PartitionData answer;  // without records
-  Uuid topic_id;                                  // the resolved topic id
+  protocol::FetchResponse::PartitionData data;  // without records
+  Uuid topic_id;                                // the resolved topic id
   runtime::FilePtr file;
   uint64_t position = 0;
   Bytes bytes;
   uint64_t size_bytes = 0;
-  bool is_throttled = false;  // the records count against the leader's replication throttle
-  bool ends_wait = false;     // respond immediately, e.g. for an error or a diverging epoch
+  bool is_throttled = false;     // the records count against the leader's replication throttle
+  bool completes_fetch = false;  // respond immediately, e.g. for an error or a diverging epoch
 };
 
 // Turns the result into an error.
-void refuse(FetchedPartition& result, protocol::ErrorCode error);
+void reject(FetchedPartition& result, protocol::ErrorCode error);
 
-struct FetchTerms {
+struct FetchOptions {
   int16_t version = 0;
   bool read_committed = false;
   bool is_debugging = false;  // see replicas::debugging_consumer_id
   int32_t max_bytes = 0;      // for the whole response
   // The broker id and broker epoch, if the fetcher is a follower.
   std::optional<std::pair<int32_t, int64_t>> follower;
-  std::string rack;                  // the consumer's client.rack (KIP-392); may be empty
-  std::string listener;              // a preferred read replica must have this listener
-  size_t max_files = SIZE_MAX;       // per shard
-  MeteredClientPtr payer = nullptr;  // the client whose request quota is charged
+  std::string rack;                           // the consumer's client.rack (KIP-392); may be empty
+  std::string listener;                       // a preferred read replica must have this listener
+  size_t max_files = SIZE_MAX;                // per shard
+  MeteredClientPtr metered_client = nullptr;  // the client whose request quota is charged
 };
 
 // Reads the items of a fetch and returns results in the same order. An item gets an error if the caller is not
@@ -48,7 +48,7 @@ runtime::task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas&
                                                              std::span<FetchItem* const> items,
                                                              const metadata::MetadataImage& image,
                                                              security::Gate<protocol::ApiKey::fetch> gate,
-                                                             const FetchTerms& terms);
+                                                             const FetchOptions& options);
 
 // The result that reading an idle item would have.
 [[nodiscard]] FetchedPartition idle_result(const FetchItem& item, bool read_committed);

@@ -17,29 +17,30 @@ constexpr int32_t initial_epoch = 0;  // a full fetch that requests a new sessio
 constexpr int64_t idle_us = 120'000'000;
 constexpr int16_t first_fetch_session_version_by_id = 13;
 
-void update(FetchItem& item, const FetchRequest::FetchPartition& asked) {
+void update(FetchItem& item, const FetchRequest::FetchPartition& requested) {
   // A partition normally reappears in a request because its fetch offset advanced. Otherwise the follower has restarted
   // replication, possibly in a new leader epoch, and discarded earlier responses, so resend the high watermark.
-  if (item.current_leader_epoch != asked.current_leader_epoch || item.fetch_offset == asked.fetch_offset)
-    item.told_high_watermark = -1;
-  item.current_leader_epoch = asked.current_leader_epoch;
-  item.fetch_offset = asked.fetch_offset;
-  item.last_fetched_epoch = asked.last_fetched_epoch;
-  item.log_start_offset = asked.log_start_offset;
-  item.max_bytes = asked.partition_max_bytes;
+  if (item.current_leader_epoch != requested.current_leader_epoch || item.fetch_offset == requested.fetch_offset)
+    item.sent_high_watermark = -1;
+  item.current_leader_epoch = requested.current_leader_epoch;
+  item.fetch_offset = requested.fetch_offset;
+  item.last_fetched_epoch = requested.last_fetched_epoch;
+  item.log_start_offset = requested.log_start_offset;
+  item.max_bytes = requested.partition_max_bytes;
 }
 
 void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTopic& topic,
-             const FetchRequest::FetchPartition& asked) {
+             const FetchRequest::FetchPartition& requested) {
   item.topic = topic.topic;
   item.topic_id = topic.topic_id;
-  item.partition = asked.partition;
+  item.partition = requested.partition;
   // Fast path: if a caught-up consumer only advances its fetch offset, the partition need not be read again.
-  const bool is_at_end = asked.fetch_offset == item.idle_offset || MOLDAU_MUTANT("consumer-idle-before-end");
-  const bool has_caught_up = item.idle_offset >= 0 && is_at_end && asked.fetch_offset > item.fetch_offset &&
-                             asked.current_leader_epoch == item.current_leader_epoch && asked.last_fetched_epoch < 0;
+  const bool is_at_end = requested.fetch_offset == item.idle_offset || MOLDAU_MUTANT("consumer-idle-before-end");
+  const bool has_caught_up = item.idle_offset >= 0 && is_at_end && requested.fetch_offset > item.fetch_offset &&
+                             requested.current_leader_epoch == item.current_leader_epoch &&
+                             requested.last_fetched_epoch < 0;
   item.idle_offset = -1;
-  update(item, asked);
+  update(item, requested);
   if (has_caught_up)
     item.is_idle = true;
   else if (!item.is_idle || !MOLDAU_MUTANT("named-partition-stays-idle"))
@@ -54,10 +55,10 @@ size_t item_bytes(const std::string& topic) {
 // Adds or updates the requested partitions. Returns false if that exceeds the memory limit.
 bool add_partitions(FetchSession& session, const FetchRequest& request) {
   for (const auto& topic : request.topics) {
-    for (const auto& asked : topic.partitions) {
-      const auto [entry, is_new] = session.items.try_emplace({topic.topic, topic.topic_id, asked.partition});
+    for (const auto& requested : topic.partitions) {
+      const auto [entry, is_new] = session.items.try_emplace({topic.topic, topic.topic_id, requested.partition});
       if (is_new && !session.size.grow(item_bytes(topic.topic))) return false;
-      enqueue(session, entry->second, topic, asked);
+      enqueue(session, entry->second, topic, requested);
     }
   }
   return true;
@@ -77,7 +78,7 @@ void forget_partitions(FetchSession& session, const FetchRequest& request) {
   if (!forgotten.empty()) session.queue.remove_idle();
 }
 
-int32_t following(int32_t epoch) { return epoch == INT32_MAX ? 1 : epoch + 1; }
+int32_t next_session_epoch(int32_t epoch) { return epoch == INT32_MAX ? 1 : epoch + 1; }
 
 }  // namespace
 
@@ -99,17 +100,17 @@ std::vector<FetchItem*> FetchContext::unread(const ReadConditions& conditions, b
   return session->queue.unread(may_wait || session->id != 0);
 }
 
-bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::PartitionData& answer,
+bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
                            bool has_records) const {
-  const bool changed = has_records || answer.error_code != ErrorCode::none || answer.preferred_read_replica >= 0 ||
-                       answer.diverging_epoch.epoch >= 0 || item.told_high_watermark != answer.high_watermark ||
-                       item.told_log_start_offset != answer.log_start_offset;
+  const bool changed = has_records || data.error_code != ErrorCode::none || data.preferred_read_replica >= 0 ||
+                       data.diverging_epoch.epoch >= 0 || item.sent_high_watermark != data.high_watermark ||
+                       item.sent_log_start_offset != data.log_start_offset;
   // After an error, the next response must include the partition even if nothing else has changed. The same applies
   // after a diverging epoch, because a truncating follower ignores the high watermark in that response.
-  const bool truncates = answer.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-told-again");
-  const bool is_taken = answer.error_code == ErrorCode::none && !truncates;
-  item.told_high_watermark = is_taken ? answer.high_watermark : -1;
-  item.told_log_start_offset = answer.log_start_offset;
+  const bool truncates = data.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-told-again");
+  const bool is_applied = data.error_code == ErrorCode::none && !truncates;
+  item.sent_high_watermark = is_applied ? data.high_watermark : -1;
+  item.sent_log_start_offset = data.log_start_offset;
   if (has_records) session->queue.move_to_end(item);
   return !is_incremental || changed;
 }
@@ -122,9 +123,9 @@ FetchContext FetchSessionCache::open(const FetchRequest& request, int16_t versio
 
 FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t version, int64_t now_us,
                                           const std::string& caller) {
-  if (const auto former = sessions_.find(request.session_id);
-      former != sessions_.end() && former->second->owner == caller)
-    sessions_.erase(former);
+  if (const auto previous = sessions_.find(request.session_id);
+      previous != sessions_.end() && previous->second->owner == caller)
+    sessions_.erase(previous);
   const bool privileged = request.replica_id >= 0 || request.replica_state.replica_id >= 0;
   size_t count = 0;
   size_t bytes = 0;
@@ -151,7 +152,7 @@ FetchContext FetchSessionCache::open_sessionless(const FetchRequest& request, si
   session->request_items = std::vector<FetchItem>(item_count);
   auto item = session->request_items.begin();
   for (const auto& topic : request.topics)
-    for (const auto& asked : topic.partitions) enqueue(*session, *item++, topic, asked);
+    for (const auto& requested : topic.partitions) enqueue(*session, *item++, topic, requested);
   return {.session = session};
 }
 
@@ -176,7 +177,7 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
     sessions_.erase(found);
     return open_sessionless({}, 0);
   }
-  session.next_epoch = following(session.next_epoch);
+  session.next_epoch = next_session_epoch(session.next_epoch);
   session.last_used_us = now_us;
   return {.is_incremental = true, .session = found->second, .lease = session.lease};
 }
@@ -192,17 +193,17 @@ bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t byt
   if (has_room()) return true;
   if (sessions_.empty()) return false;
   auto oldest = sessions_.begin();
-  for (auto at = sessions_.begin(); at != sessions_.end(); ++at)
-    if (at->second->last_used_us < oldest->second->last_used_us) oldest = at;
+  for (auto it = sessions_.begin(); it != sessions_.end(); ++it)
+    if (it->second->last_used_us < oldest->second->last_used_us) oldest = it;
   auto victim = sessions_.end();
   if (now_us - oldest->second->last_used_us >= idle_us) {
     victim = oldest;
   } else {
-    for (auto at = sessions_.begin(); at != sessions_.end(); ++at) {
-      const FetchSession& other = *at->second;
-      const bool weaker = privileged != other.privileged ? privileged : item_count > other.items.size();
-      if (!weaker || now_us - other.created_us < idle_us) continue;
-      if (victim == sessions_.end() || other.items.size() < victim->second->items.size()) victim = at;
+    for (auto it = sessions_.begin(); it != sessions_.end(); ++it) {
+      const FetchSession& other = *it->second;
+      const bool has_lower_priority = privileged != other.privileged ? privileged : item_count > other.items.size();
+      if (!has_lower_priority || now_us - other.created_us < idle_us) continue;
+      if (victim == sessions_.end() || other.items.size() < victim->second->items.size()) victim = it;
     }
   }
   if (victim == sessions_.end()) return false;

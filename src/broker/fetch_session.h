@@ -72,7 +72,7 @@ struct FetchContext {
   [[nodiscard]] std::vector<FetchItem*> unread(const ReadConditions& conditions, bool may_wait) const;
   // Whether the response must include this partition. Updates the session, so call it exactly once for each queued
   // item, in order.
-  [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& answer,
+  [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
                              bool has_records) const;
 };
 

@@ -66,28 +66,28 @@ TEST(FetchSessions, rejects_a_concurrent_request_for_the_same_session) {
 
 TEST(FetchSessions, incremental_response_includes_only_changed_partitions) {
   FetchSessionCache cache(10, 1);
-  FetchResponse::PartitionData answer;
-  answer.high_watermark = 7;
-  answer.log_start_offset = 0;
+  FetchResponse::PartitionData data;
+  data.high_watermark = 7;
+  data.log_start_offset = 0;
   int32_t id = 0;
   {
     auto first = cache.open(fetch(0, 0, {0, 1}), by_name, 0);
     id = first.session->id;
     for (FetchItem* item : first.unread({}, false))
-      EXPECT_TRUE(first.include(*item, answer, false)) << "a full response includes all partitions";
+      EXPECT_TRUE(first.include(*item, data, false)) << "a full response includes all partitions";
   }
   {
     auto second = cache.open(fetch(id, 1, {}), by_name, 1);
     const auto items = second.unread({}, false);
-    EXPECT_FALSE(second.include(*items[0], answer, false));
-    answer.high_watermark = 8;
-    EXPECT_TRUE(second.include(*items[1], answer, false));
+    EXPECT_FALSE(second.include(*items[0], data, false));
+    data.high_watermark = 8;
+    EXPECT_TRUE(second.include(*items[1], data, false));
   }
   {
     auto third = cache.open(fetch(id, 2, {}), by_name, 2);
     const auto items = third.unread({}, false);
-    answer.high_watermark = 7;
-    EXPECT_TRUE(third.include(*items[0], answer, true)) << "records are always included";
+    data.high_watermark = 7;
+    EXPECT_TRUE(third.include(*items[0], data, true)) << "records are always included";
   }
   EXPECT_EQ(partitions(cache.open(fetch(id, 3, {}), by_name, 3)), (std::vector{1, 0}))
       << "a partition that returned records goes last";
@@ -95,34 +95,34 @@ TEST(FetchSessions, incremental_response_includes_only_changed_partitions) {
 
 TEST(FetchSessions, resends_the_high_watermark_after_follower_truncation) {
   FetchSessionCache cache(10, 1);
-  FetchResponse::PartitionData answer;
-  answer.high_watermark = 7;
-  answer.diverging_epoch.epoch = 1;
+  FetchResponse::PartitionData data;
+  data.high_watermark = 7;
+  data.diverging_epoch.epoch = 1;
   int32_t id = 0;
   {
     auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
     id = first.session->id;
-    (void)first.include(*first.unread({}, false)[0], answer, false);
+    (void)first.include(*first.unread({}, false)[0], data, false);
   }
-  answer.diverging_epoch.epoch = -1;
+  data.diverging_epoch.epoch = -1;
   auto second = cache.open(fetch(id, 1, {}), by_name, 1);
-  EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
+  EXPECT_TRUE(second.include(*second.unread({}, false)[0], data, false));
 }
 
 TEST(FetchSessions, includes_a_partition_again_after_its_error_clears) {
   FetchSessionCache cache(10, 1);
-  FetchResponse::PartitionData answer;
-  answer.high_watermark = 7;
-  answer.error_code = ErrorCode::not_leader_or_follower;
+  FetchResponse::PartitionData data;
+  data.high_watermark = 7;
+  data.error_code = ErrorCode::not_leader_or_follower;
   int32_t id = 0;
   {
     auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
     id = first.session->id;
-    (void)first.include(*first.unread({}, false)[0], answer, false);
+    (void)first.include(*first.unread({}, false)[0], data, false);
   }
   auto second = cache.open(fetch(id, 1, {}), by_name, 1);
-  answer.error_code = ErrorCode::none;
-  EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
+  data.error_code = ErrorCode::none;
+  EXPECT_TRUE(second.include(*second.unread({}, false)[0], data, false));
 }
 
 // Otherwise the follower's high watermark would stall until the next append.
@@ -130,19 +130,19 @@ TEST(FetchSessions, resends_partition_state_when_a_follower_restarts_replication
   for (const int32_t epoch : {0, 1}) {
     SCOPED_TRACE(epoch);
     FetchSessionCache cache(10, 1);
-    FetchResponse::PartitionData answer;
-    answer.high_watermark = 7;
-    answer.log_start_offset = 0;
+    FetchResponse::PartitionData data;
+    data.high_watermark = 7;
+    data.log_start_offset = 0;
     int32_t id = 0;
     {
       auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
       id = first.session->id;
-      EXPECT_TRUE(first.include(*first.unread({}, false)[0], answer, false));
+      EXPECT_TRUE(first.include(*first.unread({}, false)[0], data, false));
     }
     FetchRequest request = fetch(id, 1, {0});
     request.topics[0].partitions[0].current_leader_epoch = epoch;
     auto second = cache.open(request, by_name, 1);
-    EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
+    EXPECT_TRUE(second.include(*second.unread({}, false)[0], data, false));
   }
 }
 
@@ -216,7 +216,7 @@ runtime::task<void> change_between_read_and_wait(bool& is_woken) {
   watches[0]->fire();
   const auto waiter = std::make_shared<replicas::FetchWatch>(runtime::Shard::current());
   context.session->queue.notify(waiter);
-  is_woken = waiter->is_over();
+  is_woken = waiter->is_done();
   co_return;
 }
 

@@ -22,24 +22,24 @@ task<ErrorCode> produce_sequence(TestBroker& broker, int64_t producer_id, int32_
   request.acks = -1;
   request.topic_data.emplace_back().name = "t";
   request.topic_data[0].partition_data.push_back({.index = 0, .records = protocol::Records(batch)});
-  co_return (co_await broker.ask<protocol::ProduceResponse>(request, 12))
+  co_return (co_await broker.send<protocol::ProduceResponse>(request, 12))
       .responses[0]
       .partition_responses[0]
       .error_code;
 }
 
-task<void> first_batch_story(TestBroker& broker) {
+task<void> first_batch_scenario(TestBroker& broker) {
   EXPECT_EQ(co_await produce_sequence(broker, 7, 0), ErrorCode::unknown_topic_or_partition);
-  protocol::CreateTopicsRequest creating;
-  creating.topics.push_back({.name = "t", .num_partitions = 1, .replication_factor = 1});
-  (void)co_await broker.ask<protocol::CreateTopicsResponse>(creating);
+  protocol::CreateTopicsRequest create_request;
+  create_request.topics.push_back({.name = "t", .num_partitions = 1, .replication_factor = 1});
+  (void)co_await broker.send<protocol::CreateTopicsResponse>(create_request);
   EXPECT_EQ(co_await produce_sequence(broker, 7, 1), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(co_await produce_sequence(broker, 7, 0), ErrorCode::none);
   EXPECT_EQ(co_await produce_sequence(broker, 7, 1), ErrorCode::none);
   EXPECT_EQ(co_await produce_sequence(broker, 8, 5), ErrorCode::none) << "an unknown producer may continue (KIP-360)";
 }
 
-TEST(FirstBatch, second_batch_cannot_overtake_a_rejected_first_batch) { server::with_broker(first_batch_story); }
+TEST(FirstBatch, second_batch_cannot_overtake_a_rejected_first_batch) { server::with_broker(first_batch_scenario); }
 
 TEST(UnconfirmedBatches, in_flight_batches_after_a_retriable_error_get_the_same_error) {
   using enum ErrorCode;

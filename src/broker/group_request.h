@@ -20,15 +20,15 @@ namespace moldau::broker {
 inline constexpr size_t max_committing_group_id_bytes = 1000;
 inline constexpr const char* share_group_id_too_long = "A share group id must not exceed 1000 bytes.";
 
-// For Gate::sift.
+// For Gate::filter_authorized.
 [[nodiscard]] inline std::optional<security::Resource> group_resource(const std::string& group_id) {
   return security::Resource{security::ResourceType::group, group_id};
 }
 
 // Sends the request to the coordinator of the group that `access` authorizes.
-[[nodiscard]] inline runtime::task<result<groups::Response, protocol::ErrorCode>> ask_coordinator(
+[[nodiscard]] inline runtime::task<result<groups::Response, protocol::ErrorCode>> call_coordinator(
     const RequestContext& context, security::Authorized access, groups::Request request) {
-  return context.broker.groups.ask(access, call_of(context), std::move(request));
+  return context.broker.groups.submit(access, call_of(context), std::move(request));
 }
 
 // Authorizes a member's request, sends it to the group coordinator, and builds the response.
@@ -36,15 +36,16 @@ template <class Response, protocol::ApiKey api, class Request>
 runtime::task<Reply> serve_member(RequestContext& context, security::Gate<api> gate, Request request) {
   using security::Operation;
   using security::ResourceType;
-  const auto refuse = [&context](protocol::ErrorCode error) {
-    return make_reply(context, std::get<Response>(groups::refuse(groups::Request(Request{}), context.version, error)));
+  const auto reject = [&context](protocol::ErrorCode error) {
+    return make_reply(
+        context, std::get<Response>(groups::make_error_response(groups::Request(Request{}), context.version, error)));
   };
   const std::string group_id = request.group_id;
   const auto access = gate.template may<Operation::read, ResourceType::group>(group_id);
-  if (!access) co_return refuse(protocol::ErrorCode::group_authorization_failed);
-  auto answer = co_await ask_coordinator(context, *access, std::move(request));
-  if (!answer) co_return refuse(answer.error());
-  co_return make_reply(context, std::get<Response>(*answer));
+  if (!access) co_return reject(protocol::ErrorCode::group_authorization_failed);
+  auto response = co_await call_coordinator(context, *access, std::move(request));
+  if (!response) co_return reject(response.error());
+  co_return make_reply(context, std::get<Response>(*response));
 }
 
 }  // namespace moldau::broker

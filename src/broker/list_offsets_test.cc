@@ -26,58 +26,61 @@ task<void> append(replicas::Partition& partition, int64_t timestamp_ms) {
 }
 
 // Makes this node the leader in a new epoch, with an in-sync follower that never fetches.
-void lead_beside_silent_replica(replicas::Partition& partition, int32_t epoch) {
+void lead_with_stalled_follower(replicas::Partition& partition, int32_t epoch) {
   metadata::Partition state;
   state.replicas = state.isr = {1, 2};
   state.leader = 1;
   state.leader_epoch = state.partition_epoch = epoch;
-  (void)partition.take_state(state);
+  (void)partition.apply_state(state);
 }
 
-struct Found {
+struct OffsetLookup {
   ErrorCode error;
   int64_t offset;
-  friend bool operator==(const Found&, const Found&) = default;
-  friend void PrintTo(const Found& found, std::ostream* out) { *out << error_name(found.error) << ' ' << found.offset; }
+  friend bool operator==(const OffsetLookup&, const OffsetLookup&) = default;
+  friend void PrintTo(const OffsetLookup& found, std::ostream* out) {
+    *out << error_name(found.error) << ' ' << found.offset;
+  }
 };
 
-task<Found> look_up(TestBroker& broker, int64_t timestamp_ms, int16_t version = 10) {
+task<OffsetLookup> look_up(TestBroker& broker, int64_t timestamp_ms, int16_t version = 10) {
   ListOffsetsRequest request;
   request.replica_id = -1;
   auto& topic = request.topics.emplace_back();
   topic.name = "t";
   topic.partitions.emplace_back().timestamp = timestamp_ms;
-  const auto response = co_await broker.ask<ListOffsetsResponse>(request, version);
-  const auto& answer = response.topics.at(0).partitions.at(0);
-  co_return Found{answer.error_code, answer.offset};
+  const auto response = co_await broker.send<ListOffsetsResponse>(request, version);
+  const auto& partition_response = response.topics.at(0).partitions.at(0);
+  co_return OffsetLookup{partition_response.error_code, partition_response.offset};
 }
 
 // If the leader reported no match, a consumer that seeks by timestamp would skip records that others have already read.
-task<void> new_leader_story(TestBroker& broker) {
-  CreateTopicsRequest creating;
-  auto& topic = creating.topics.emplace_back();
+task<void> new_leader_scenario(TestBroker& broker) {
+  CreateTopicsRequest create_request;
+  auto& topic = create_request.topics.emplace_back();
   topic.name = "t";
   topic.num_partitions = topic.replication_factor = 1;
-  const auto created = co_await broker.ask<CreateTopicsResponse>(creating);
+  const auto created = co_await broker.send<CreateTopicsResponse>(create_request);
   replicas::Partition* partition = broker.broker().replicas.first_shard().find(created.topics.at(0).topic_id, 0);
   MOLDAU_ASSERT(partition != nullptr);
   co_await append(*partition, first_ms);
-  EXPECT_EQ(co_await look_up(broker, second_ms), (Found{ErrorCode::none, -1}));
+  EXPECT_EQ(co_await look_up(broker, second_ms), (OffsetLookup{ErrorCode::none, -1}));
 
-  lead_beside_silent_replica(*partition, 1);
+  lead_with_stalled_follower(*partition, 1);
   co_await append(*partition, second_ms);
-  EXPECT_EQ(co_await look_up(broker, second_ms), (Found{ErrorCode::none, -1})) << "not committed yet";
-  lead_beside_silent_replica(*partition, 2);
-  EXPECT_EQ(co_await look_up(broker, first_ms), (Found{ErrorCode::none, 0}));
+  EXPECT_EQ(co_await look_up(broker, second_ms), (OffsetLookup{ErrorCode::none, -1})) << "not committed yet";
+  lead_with_stalled_follower(*partition, 2);
+  EXPECT_EQ(co_await look_up(broker, first_ms), (OffsetLookup{ErrorCode::none, 0}));
   const int64_t max_timestamp = -3;
   for (const int64_t timestamp_ms : {second_ms, second_ms + 1, max_timestamp, int64_t{-1}}) {
-    EXPECT_EQ(co_await look_up(broker, timestamp_ms), (Found{ErrorCode::offset_not_available, -1})) << timestamp_ms;
+    EXPECT_EQ(co_await look_up(broker, timestamp_ms), (OffsetLookup{ErrorCode::offset_not_available, -1}))
+        << timestamp_ms;
   }
-  EXPECT_EQ(co_await look_up(broker, second_ms, 4), (Found{ErrorCode::leader_not_available, -1}));
+  EXPECT_EQ(co_await look_up(broker, second_ms, 4), (OffsetLookup{ErrorCode::leader_not_available, -1}));
 }
 
 TEST(ListOffsets, new_leader_returns_offset_not_available_for_possibly_committed_records) {
-  with_broker(new_leader_story, 1);
+  with_broker(new_leader_scenario, 1);
 }
 
 }  // namespace

@@ -29,36 +29,36 @@ task<ErrorCode> alter_level(TestBroker& broker, int8_t operation, std::string le
   config.name = "root";
   config.config_operation = operation;
   config.value = std::move(level);
-  co_return (co_await broker.ask<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code;
+  co_return (co_await broker.send<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code;
 }
 
-task<std::string> described(TestBroker& broker) {
+task<std::string> describe_log_level(TestBroker& broker) {
   DescribeConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = broker_logger;
   resource.resource_name = "1";
   resource.configuration_keys.reset();
-  co_return (co_await broker.ask<DescribeConfigsResponse>(request)).results.at(0).configs.at(0).value.value_or("");
+  co_return (co_await broker.send<DescribeConfigsResponse>(request)).results.at(0).configs.at(0).value.value_or("");
 }
 
-task<void> story(TestBroker& broker) {
+task<void> logger_level_scenario(TestBroker& broker) {
   const LogLevel before = log_level();
-  EXPECT_EQ(co_await described(broker), "INFO");
+  EXPECT_EQ(co_await describe_log_level(broker), "INFO");
   EXPECT_EQ(co_await alter_level(broker, op_set, "ERROR", true), ErrorCode::none);
-  EXPECT_EQ(co_await described(broker), "INFO") << "validate_only must not change the level";
+  EXPECT_EQ(co_await describe_log_level(broker), "INFO") << "validate_only must not change the level";
   EXPECT_EQ(co_await alter_level(broker, op_set, "ERROR"), ErrorCode::none);
   EXPECT_EQ(log_level(), LogLevel::error);
-  EXPECT_EQ(co_await described(broker), "ERROR");
+  EXPECT_EQ(co_await describe_log_level(broker), "ERROR");
   EXPECT_EQ(co_await alter_level(broker, op_set, "FATAL"), ErrorCode::none);
   EXPECT_EQ(log_level(), LogLevel::off);
-  EXPECT_EQ(co_await described(broker), "FATAL");
+  EXPECT_EQ(co_await describe_log_level(broker), "FATAL");
   EXPECT_EQ(co_await alter_level(broker, op_set, "LOUD"), ErrorCode::invalid_config);
   EXPECT_EQ(co_await alter_level(broker, op_delete, ""), ErrorCode::invalid_request);
-  EXPECT_EQ(co_await described(broker), "FATAL");
+  EXPECT_EQ(co_await describe_log_level(broker), "FATAL");
   set_log_level(before);
 }
 
-TEST(LoggerLevel, can_be_read_and_changed_by_clients) { with_broker(story); }
+TEST(LoggerLevel, can_be_read_and_changed_by_clients) { with_broker(logger_level_scenario); }
 
 }  // namespace
 }  // namespace moldau::broker

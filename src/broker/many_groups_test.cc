@@ -28,32 +28,32 @@ task<void> commit_in_each(TestBroker& broker) {
   co_await replicas::create(broker, "t", 1);
   protocol::FindCoordinatorRequest find;
   find.coordinator_keys = {"any"};
-  (void)co_await broker.ask<protocol::FindCoordinatorResponse>(std::move(find));  // creates __consumer_offsets
+  (void)co_await broker.send<protocol::FindCoordinatorResponse>(std::move(find));  // creates __consumer_offsets
   for (int i = 0; i < group_count; ++i) {
     protocol::OffsetCommitRequest request;
     request.group_id = group_name(i);
     auto& topic = request.topics.emplace_back();
     topic.name = "t";
     topic.partitions.emplace_back().committed_offset = 1;
-    const auto response = co_await broker.ask<protocol::OffsetCommitResponse>(std::move(request), 9);
+    const auto response = co_await broker.send<protocol::OffsetCommitResponse>(std::move(request), 9);
     EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code, ErrorCode::none);
   }
 }
 
-std::vector<std::string> all_and_an_unknown_one() {
+std::vector<std::string> group_ids_with_unknown() {
   std::vector<std::string> groups{"unknown"};
   for (int i = 0; i < group_count; ++i) groups.push_back(group_name(i));
   return groups;
 }
 
 // Checks that each group has exactly one result, and that only the unknown group has an error.
-void check(const auto& answers) {
-  std::set<std::string> answered;
-  for (const auto& one : answers) {
-    EXPECT_TRUE(answered.insert(one.group_id).second) << one.group_id;
-    EXPECT_EQ(one.error_code, one.group_id == "unknown" ? ErrorCode::group_id_not_found : ErrorCode::none);
+void check(const auto& results) {
+  std::set<std::string> seen;
+  for (const auto& entry : results) {
+    EXPECT_TRUE(seen.insert(entry.group_id).second) << entry.group_id;
+    EXPECT_EQ(entry.error_code, entry.group_id == "unknown" ? ErrorCode::group_id_not_found : ErrorCode::none);
   }
-  EXPECT_EQ(answered.size(), group_count + 1U);
+  EXPECT_EQ(seen.size(), group_count + 1U);
 }
 
 TEST(ManyGroups, are_described_and_deleted_together) {
@@ -65,12 +65,12 @@ TEST(ManyGroups, are_described_and_deleted_together) {
   machine.run([&writes](TestBroker& broker) -> task<void> {
     co_await commit_in_each(broker);
     protocol::DescribeGroupsRequest describe;
-    describe.groups = all_and_an_unknown_one();
-    check((co_await broker.ask<protocol::DescribeGroupsResponse>(std::move(describe))).groups);
+    describe.groups = group_ids_with_unknown();
+    check((co_await broker.send<protocol::DescribeGroupsResponse>(std::move(describe))).groups);
     writes = 0;
     protocol::DeleteGroupsRequest remove;
-    remove.groups_names = all_and_an_unknown_one();
-    check((co_await broker.ask<protocol::DeleteGroupsResponse>(std::move(remove))).results);
+    remove.groups_names = group_ids_with_unknown();
+    check((co_await broker.send<protocol::DeleteGroupsResponse>(std::move(remove))).results);
     EXPECT_EQ(writes, 2) << "one for each partition of __consumer_offsets";
   });
   machine.world.set_trace_sink(nullptr);

@@ -7,8 +7,8 @@
 namespace moldau::broker {
 
 // A step is one regex instruction applied to one character. Most patterns need far fewer steps than they are charged.
-static constexpr size_t steps_of_slice = size_t{1} << 22;
-static constexpr size_t max_steps_of_name = size_t{1} << 25;  // enough for any pattern on a topic name
+static constexpr size_t steps_per_slice = size_t{1} << 22;
+static constexpr size_t max_steps_per_name = size_t{1} << 25;  // enough for any pattern on a topic name
 
 runtime::task<std::optional<std::vector<std::string>>> match_names(const RequestContext& context,
                                                                    std::string_view pattern, NextName next) {
@@ -18,12 +18,12 @@ runtime::task<std::optional<std::vector<std::string>>> match_names(const Request
   const auto match_slice = [&] {
     if (expression == nullptr) expression = metadata::compile_client_regex(pattern);
     for (size_t steps = 0; expression != nullptr;) {
-      if (steps >= steps_of_slice) return true;
+      if (steps >= steps_per_slice) return true;
       const std::string* const name = next();
       if (name == nullptr) return false;
-      const size_t steps_of_name = name->size() * static_cast<size_t>(expression->ProgramSize());
-      if (steps_of_name > max_steps_of_name) break;
-      steps += steps_of_name;
+      const size_t name_steps = name->size() * static_cast<size_t>(expression->ProgramSize());
+      if (name_steps > max_steps_per_name) break;
+      steps += name_steps;
       if (re2::RE2::FullMatch(*name, *expression)) matches->push_back(*name);
     }
     matches.reset();
@@ -32,7 +32,7 @@ runtime::task<std::optional<std::vector<std::string>>> match_names(const Request
   const ClientConnection& connection = context.connection;
   RequestMemory::Charge memory;
   for (bool is_first = true;; is_first = false) {
-    const runtime::Mutex::Held turn = co_await context.shard.regex_matching.lock();
+    const runtime::Mutex::Guard lock = co_await context.shard.regex_matching.lock();
     if (connection.watch != nullptr && connection.watch->closed()) co_return std::nullopt;
     co_await context.broker.replicas.environment.run_off_shard([&] {
       if (!match_slice()) expression = nullptr;

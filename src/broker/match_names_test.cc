@@ -12,20 +12,20 @@ namespace {
 using protocol::ErrorCode;
 using runtime::task;
 using server::TestBroker;
-using Subscribed = result<size_t, ErrorCode>;
+using SubscribeResult = result<size_t, ErrorCode>;
 
 // Joins a new group, and returns the number of topics in the assignment.
-task<Subscribed> subscribe(TestBroker& broker, std::string regex, std::string group = "g") {
+task<SubscribeResult> subscribe(TestBroker& broker, std::string regex, std::string group = "g") {
   protocol::ConsumerGroupHeartbeatRequest request;
   request.group_id = request.member_id = std::move(group);
   request.rebalance_timeout_ms = 1000;
   request.subscribed_topic_regex = std::move(regex);
   request.topic_partitions.emplace();
-  protocol::FindCoordinatorRequest finding;
-  finding.coordinator_keys = {request.group_id};
-  (void)co_await broker.ask<protocol::FindCoordinatorResponse>(finding);
+  protocol::FindCoordinatorRequest find_request;
+  find_request.coordinator_keys = {request.group_id};
+  (void)co_await broker.send<protocol::FindCoordinatorResponse>(find_request);
   co_await runtime::sleep_ms(1000);
-  const auto response = co_await broker.ask<protocol::ConsumerGroupHeartbeatResponse>(request);
+  const auto response = co_await broker.send<protocol::ConsumerGroupHeartbeatResponse>(request);
   if (response.error_code != ErrorCode::none) co_return fail(response.error_code);
   co_return response.assignment->topic_partitions.size();
 }
@@ -82,11 +82,11 @@ TEST(MatchNames, submits_one_job_per_shard_at_a_time) {
   machine.run([&machine](TestBroker& broker) -> task<void> {
     co_await subscribe_in_group(broker, 0);
     machine.world.off_shard_ms = 1000;
-    const int64_t began_us = machine.world.now_us();
+    const int64_t start_us = machine.world.now_us();
     runtime::Scope members;
     for (int group = 1; group <= 10; ++group) members.spawn(subscribe_in_group(broker, group));
     co_await members.join();
-    EXPECT_GE(machine.world.now_us() - began_us, 10'000'000);
+    EXPECT_GE(machine.world.now_us() - start_us, 10'000'000);
   });
 }
 

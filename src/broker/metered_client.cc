@@ -6,13 +6,13 @@ namespace moldau::broker {
 
 using runtime::task;
 
-static constexpr const char* pauses_name = "moldau_quota_pauses_total";
-static constexpr const char* pause_ms_name = "moldau_quota_pause_ms_total";
+static constexpr const char* throttle_count_metric = "moldau_quota_pauses_total";
+static constexpr const char* throttle_ms_metric = "moldau_quota_pause_ms_total";
 
 int32_t MeteredClient::max_fetch_bytes() const {
   if (fetch.bucket == nullptr) return INT32_MAX;
-  const double most = fetch.terms.rate_per_s * static_cast<double>(fetch.terms.burst_s);
-  return static_cast<int32_t>(std::min(most, double{INT32_MAX}));
+  const double burst_bytes = fetch.options.rate_per_s * static_cast<double>(fetch.options.burst_s);
+  return static_cast<int32_t>(std::min(burst_bytes, double{INT32_MAX}));
 }
 
 MeteredClients::MeteredClients(SharedBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics)
@@ -23,66 +23,65 @@ MeteredClients::MeteredClients(SharedBuckets& buckets, const metadata::ConfigMap
 
 task<MeteredClientPtr> MeteredClients::find(const quotas::ClientQuotas& quotas, const std::string& user,
                                             const std::string& client_id) {
-  if (!quotas.shares_all_with(quotas_)) {
+  if (!quotas.shares_root_with(quotas_)) {
     clients_.clear();
     quotas_ = quotas;
   }
   std::string key = user + '\0' + client_id;
   if (const auto found = clients_.find(key); found != clients_.end()) return runtime::ready(found->second);
-  return make(quotas, std::move(key), user, client_id);
+  return create(quotas, std::move(key), user, client_id);
 }
 
-task<MeteredClientPtr> MeteredClients::make(quotas::ClientQuotas quotas, std::string key, std::string user,
-                                            std::string client_id) {
+task<MeteredClientPtr> MeteredClients::create(quotas::ClientQuotas quotas, std::string key, std::string user,
+                                              std::string client_id) {
   auto client = std::make_shared<MeteredClient>();
   client->user = std::move(user);
   client->client_id = std::move(client_id);
-  struct Wanted {
+  struct QuotaSpec {
     MeteredClient::Quota& quota;
     const char* key;
     double unit;
     std::optional<quotas::Limit> limit;
   };
   constexpr double us_per_percent = 10'000;
-  Wanted all[] = {{client->produce, quotas::producer_byte_rate, 1, {}},
-                  {client->fetch, quotas::consumer_byte_rate, 1, {}},
-                  {client->time, quotas::request_percentage, us_per_percent, {}}};
+  QuotaSpec specs[] = {{client->produce, quotas::producer_byte_rate, 1, {}},
+                       {client->fetch, quotas::consumer_byte_rate, 1, {}},
+                       {client->time, quotas::request_percentage, us_per_percent, {}}};
   bool is_limited = false;
-  for (Wanted& wanted : all) {
-    wanted.limit = quotas::find_limit(quotas, wanted.key, client->user, client->client_id);
-    is_limited = is_limited || wanted.limit;
+  for (QuotaSpec& spec : specs) {
+    spec.limit = quotas::find_limit(quotas, spec.key, client->user, client->client_id);
+    is_limited = is_limited || spec.limit;
   }
   const int64_t burst_s = window_.burst_s();
   if (is_limited)
-    co_await runtime::call_on(buckets_.home, [&] {
-      for (Wanted& wanted : all)
-        if (wanted.limit)
-          wanted.quota = {
-              .terms = {.rate_per_s = wanted.limit->rate * wanted.unit, .burst_s = burst_s},
-              .bucket = buckets_.table.bucket(wanted.key, wanted.limit->sharers, burst_s, buckets_.home.now_us())};
+    co_await runtime::call_on(buckets_.owner, [&] {
+      for (QuotaSpec& spec : specs)
+        if (spec.limit)
+          spec.quota = {.options = {.rate_per_s = spec.limit->rate * spec.unit, .burst_s = burst_s},
+                        .bucket = buckets_.table.bucket(spec.key, spec.limit->scope, burst_s, buckets_.owner.now_us())};
       return runtime::ready();
     });
-  if (quotas.shares_all_with(quotas_)) {  // the quotas may have changed while suspended
+  if (quotas.shares_root_with(quotas_)) {  // the quotas may have changed while suspended
     if (clients_.size() >= max_clients) clients_.clear();
     clients_.insert_or_assign(std::move(key), client);
   }
   co_return client;
 }
 
-void MeteredClients::count_pause(const MeteredClient& client, const char* quota, int64_t pause_ms) {
+void MeteredClients::record_throttle(const MeteredClient& client, const char* quota, int64_t throttle_ms) {
   const MetricLabels labels{{"quota", quota}, {"user", client.user}, {"client_id", client.client_id}};
-  constexpr size_t max_shown = 1000;  // each series uses kilobytes
-  if (shown_.size() >= max_shown && !shown_.contains(labels)) {
-    for (const MetricLabels& old : shown_) {
-      metrics_.retire(pauses_name, old);
-      metrics_.retire(pause_ms_name, old);
+  constexpr size_t max_series = 1000;  // each series uses kilobytes
+  if (exported_labels_.size() >= max_series && !exported_labels_.contains(labels)) {
+    for (const MetricLabels& old : exported_labels_) {
+      metrics_.retire(throttle_count_metric, old);
+      metrics_.retire(throttle_ms_metric, old);
     }
-    shown_.clear();
+    exported_labels_.clear();
   }
-  shown_.insert(labels);
-  metrics_.counter(pauses_name, "Number of times a client was throttled by a quota.", labels).add();
-  metrics_.counter(pause_ms_name, "Total throttle time imposed by quotas, in milliseconds.", labels)
-      .add(static_cast<uint64_t>(pause_ms));
+  exported_labels_.insert(labels);
+  metrics_.counter(throttle_count_metric, "Number of times a client was throttled by a quota.", labels).add();
+  metrics_.counter(throttle_ms_metric, "Total throttle time imposed by quotas, in milliseconds.", labels)
+      .add(static_cast<uint64_t>(throttle_ms));
 }
 
 }  // namespace moldau::broker

@@ -21,10 +21,12 @@ class MeteredClient {
  public:
   // A single quota. Unlimited if `bucket` is null.
   struct Quota {
-    quotas::Terms terms;
+    quotas::BucketOptions options;
     std::shared_ptr<quotas::Bucket> bucket;
 
-    int64_t take(double amount, int64_t now_us) const { return bucket ? bucket->take(amount, terms, now_us) : 0; }
+    int64_t charge(double amount, int64_t now_us) const {
+      return bucket ? bucket->consume(amount, options, now_us) : 0;
+    }
     [[nodiscard]] int64_t wait_ms(int64_t now_us) const { return bucket ? bucket->wait_ms(now_us) : 0; }
   };
 
@@ -42,7 +44,7 @@ using MeteredClientPtr = std::shared_ptr<const MeteredClient>;
 
 // The token buckets shared by all shards, and the shard that creates them.
 struct SharedBuckets {
-  runtime::Shard& home;
+  runtime::Shard& owner;
   quotas::BucketTable table;
 };
 
@@ -53,22 +55,22 @@ class MeteredClients {
   [[nodiscard]] runtime::task<MeteredClientPtr> find(const quotas::ClientQuotas& quotas, const std::string& user,
                                                      const std::string& client_id);
   // Records in the metrics that a client was throttled.
-  void count_pause(const MeteredClient& client, const char* quota, int64_t pause_ms);
+  void record_throttle(const MeteredClient& client, const char* quota, int64_t throttle_ms);
   // As in Kafka, the throttle time for request_percentage is capped at one quota window.
-  [[nodiscard]] int64_t longest_time_pause_ms() const { return int64_t{window_.sample_s} * 1000; }
+  [[nodiscard]] int64_t max_request_throttle_ms() const { return int64_t{window_.sample_s} * 1000; }
 
  private:
   static constexpr size_t max_clients = 10'000;  // bounds memory use if clients keep changing their client id
 
-  [[nodiscard]] runtime::task<MeteredClientPtr> make(quotas::ClientQuotas quotas, std::string key, std::string user,
-                                                     std::string client_id);
+  [[nodiscard]] runtime::task<MeteredClientPtr> create(quotas::ClientQuotas quotas, std::string key, std::string user,
+                                                       std::string client_id);
 
   SharedBuckets& buckets_;
   quotas::Window window_;
   MetricRegistry& metrics_;
   quotas::ClientQuotas quotas_;                                // the quotas that `clients_` was built from
   std::unordered_map<std::string, MeteredClientPtr> clients_;  // by user and client id
-  std::set<MetricLabels> shown_;
+  std::set<MetricLabels> exported_labels_;
 };
 
 }  // namespace moldau::broker

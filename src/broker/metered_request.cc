@@ -21,12 +21,12 @@ static std::byte* throttle_time_in(Reply& reply, int16_t api_key, int16_t versio
   return reply.frame.size() < position + sizeof(int32_t) ? nullptr : &reply.frame[position];
 }
 
-int32_t pause_client(RequestContext& context, const char* quota, int64_t pause_ms) {
-  int64_t& until_us = context.connection.paused_until_us;
-  const int64_t longest_ms = INT32_MAX;
-  until_us = std::max(until_us, context.shard.shard.now_us() + std::min(pause_ms, longest_ms) * 1000);
-  context.shard.metered_clients.count_pause(*context.payer, quota, pause_ms);
-  return quotas::throttle_time_ms(pause_ms);
+int32_t throttle_client(RequestContext& context, const char* quota, int64_t throttle_ms) {
+  int64_t& until_us = context.connection.throttled_until_us;
+  const int64_t max_throttle_ms = INT32_MAX;
+  until_us = std::max(until_us, context.shard.shard.now_us() + std::min(throttle_ms, max_throttle_ms) * 1000);
+  context.shard.metered_clients.record_throttle(*context.metered_client, quota, throttle_ms);
+  return quotas::throttle_time_ms(throttle_ms);
 }
 
 task<Reply> serve_metered(RequestContext& context, task<Reply> work) {
@@ -34,22 +34,23 @@ task<Reply> serve_metered(RequestContext& context, task<Reply> work) {
   const MeteredClientPtr client =
       co_await clients.find(context.image()->client_quotas, context.connection.principal.name,
                             context.client_id.substr(0, quotas::max_client_id_bytes));
-  context.payer = client;
+  context.metered_client = client;
   const bool is_timed = client->time.bucket != nullptr;
   Reply reply = co_await (is_timed ? charge_time(client, std::move(work)) : std::move(work));
-  if (context.payer == nullptr) co_return reply;  // the client turned out to be a broker
+  if (context.metered_client == nullptr) co_return reply;  // the client turned out to be a broker
 
-  std::byte* const told = throttle_time_in(reply, context.api_key, context.version);
-  const int32_t told_ms = told == nullptr ? 0 : load_be<int32_t>(told);
-  const bool is_told_by_controller = told_ms > 0 && context.api_key != static_cast<int16_t>(ApiKey::fetch);
-  if (is_told_by_controller) pause_client(context, quotas::controller_mutation_rate, told_ms);
-  const int64_t pause_ms =
-      std::min(client->time.wait_ms(context.shard.shard.now_us()), clients.longest_time_pause_ms());
-  if (pause_ms > told_ms) {
-    const int32_t throttle_time_ms = pause_client(context, quotas::request_percentage, pause_ms);
-    if (told != nullptr) store_be(told, throttle_time_ms);
+  std::byte* const throttle_field = throttle_time_in(reply, context.api_key, context.version);
+  const int32_t response_throttle_ms = throttle_field == nullptr ? 0 : load_be<int32_t>(throttle_field);
+  const bool is_controller_throttle =
+      response_throttle_ms > 0 && context.api_key != static_cast<int16_t>(ApiKey::fetch);
+  if (is_controller_throttle) throttle_client(context, quotas::controller_mutation_rate, response_throttle_ms);
+  const int64_t throttle_ms =
+      std::min(client->time.wait_ms(context.shard.shard.now_us()), clients.max_request_throttle_ms());
+  if (throttle_ms > response_throttle_ms) {
+    const int32_t throttle_time_ms = throttle_client(context, quotas::request_percentage, throttle_ms);
+    if (throttle_field != nullptr) store_be(throttle_field, throttle_time_ms);
   }
-  if (is_timed) reply.payer = client;  // sending the response takes time too
+  if (is_timed) reply.metered_client = client;  // sending the response takes time too
   co_return reply;
 }
 

@@ -11,6 +11,6 @@ namespace moldau::broker {
 [[nodiscard]] runtime::task<Reply> serve_metered(RequestContext& context, runtime::task<Reply> work);
 
 // Throttles a client that exceeded a quota. Returns the throttle time for the response.
-int32_t pause_client(RequestContext& context, const char* quota, int64_t pause_ms);
+int32_t throttle_client(RequestContext& context, const char* quota, int64_t throttle_ms);
 
 }  // namespace moldau::broker

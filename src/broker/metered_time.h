@@ -13,9 +13,9 @@ namespace moldau::broker {
 inline runtime::task<void> charge_time(MeteredClientPtr client, runtime::task<void> work) {
   runtime::Shard& shard = runtime::Shard::current();
   runtime::Scope scope;
-  const int64_t began_us = shard.read_clock_us();
+  const int64_t start_us = shard.read_clock_us();
   scope.spawn(std::move(work));
-  client->time.take(static_cast<double>(shard.read_clock_us() - began_us), shard.now_us());
+  client->time.charge(static_cast<double>(shard.read_clock_us() - start_us), shard.now_us());
   if (scope.running() > 0) co_await scope.join();
 }
 

@@ -7,20 +7,20 @@
 namespace moldau::broker {
 
 template <class Key>
-class NamedTwice {
+class DuplicateKeys {
  public:
   // `key_of` returns the key that must be unique.
-  template <class Things, class KeyOf>
-  NamedTwice(const Things& things, KeyOf key_of) {
-    for (const auto& thing : things) ++times_[key_of(thing)];
+  template <class Items, class KeyOf>
+  DuplicateKeys(const Items& items, KeyOf key_of) {
+    for (const auto& item : items) ++counts_[key_of(item)];
   }
   [[nodiscard]] bool contains(const Key& key) const {
-    const auto found = times_.find(key);
-    return found != times_.end() && found->second > 1;
+    const auto found = counts_.find(key);
+    return found != counts_.end() && found->second > 1;
   }
 
  private:
-  std::map<Key, int> times_;
+  std::map<Key, int> counts_;
 };
 
 }  // namespace moldau::broker

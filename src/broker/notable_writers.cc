@@ -10,7 +10,8 @@ static int64_t last_seen_ms(const NotableWriter& writer) {
   return std::max(writer.last_unsafe_timestamp, writer.last_oversized_timestamp);
 }
 
-void NotableWriters::note(std::string_view topic, std::string_view client_id, const TopicWrite& write, int64_t now_ms) {
+void NotableWriters::record(std::string_view topic, std::string_view client_id, const TopicWrite& write,
+                            int64_t now_ms) {
   NotableWriter& writer = find_or_add(topic, client_id.substr(0, max_client_id_bytes));
   if (write.is_unsafe()) {
     writer.acks = write.acks;
@@ -24,7 +25,7 @@ void NotableWriters::note(std::string_view topic, std::string_view client_id, co
 
 NotableWriter& NotableWriters::find_or_add(std::string_view topic, std::string_view client_id) {
   const auto found = std::ranges::find_if(
-      writers_, [&](const NotableWriter& one) { return one.client_id == client_id && one.topic == topic; });
+      writers_, [&](const NotableWriter& entry) { return entry.client_id == client_id && entry.topic == topic; });
   if (found != writers_.end()) return *found;
   NotableWriter added{.topic = std::string(topic), .client_id = std::string(client_id)};
   if (writers_.size() < max_writers) return writers_.emplace_back(std::move(added));

@@ -32,7 +32,7 @@ class NotableWriters {
   static constexpr size_t max_writers = 200;
 
   // `write` must be notable.
-  void note(std::string_view topic, std::string_view client_id, const TopicWrite& write, int64_t now_ms);
+  void record(std::string_view topic, std::string_view client_id, const TopicWrite& write, int64_t now_ms);
   [[nodiscard]] const std::vector<NotableWriter>& all() const { return writers_; }
 
  private:

@@ -16,10 +16,10 @@ TEST(NotableWritersTest, safe_writes_of_usual_size_are_not_notable) {
 
 TEST(NotableWritersTest, records_timestamps_of_unsafe_and_oversized_writes) {
   NotableWriters writers;
-  writers.note("orders", "shop", {.acks = 1}, 10);
-  writers.note("orders", "shop", {.acks = -1, .largest_batch_bytes = 3'000'000}, 20);
-  writers.note("orders", "shop", {.acks = -1, .largest_batch_bytes = 2'000'000}, 30);
-  writers.note("clicks", "shop", {.acks = 0}, 40);
+  writers.record("orders", "shop", {.acks = 1}, 10);
+  writers.record("orders", "shop", {.acks = -1, .largest_batch_bytes = 3'000'000}, 20);
+  writers.record("orders", "shop", {.acks = -1, .largest_batch_bytes = 2'000'000}, 30);
+  writers.record("clicks", "shop", {.acks = 0}, 40);
   ASSERT_EQ(writers.all().size(), 2);
   EXPECT_EQ(writers.all()[0], (NotableWriter{.topic = "orders",
                                              .client_id = "shop",
@@ -32,15 +32,15 @@ TEST(NotableWritersTest, records_timestamps_of_unsafe_and_oversized_writes) {
 TEST(NotableWritersTest, evicts_the_least_recently_seen_client) {
   NotableWriters writers;
   for (size_t i = 0; i < NotableWriters::max_writers; ++i)
-    writers.note("orders", "client-" + std::to_string(i), {.acks = 1}, static_cast<int64_t>(i));
-  writers.note("orders", "client-0", {.acks = 1}, 1000);
-  writers.note("orders", "new", {.acks = 1}, 1001);
-  const auto is_there = [&](std::string_view id) {
+    writers.record("orders", "client-" + std::to_string(i), {.acks = 1}, static_cast<int64_t>(i));
+  writers.record("orders", "client-0", {.acks = 1}, 1000);
+  writers.record("orders", "new", {.acks = 1}, 1001);
+  const auto contains = [&](std::string_view id) {
     return std::ranges::find(writers.all(), id, &NotableWriter::client_id) != writers.all().end();
   };
   EXPECT_EQ(writers.all().size(), NotableWriters::max_writers);
-  EXPECT_TRUE(is_there("new") && is_there("client-0"));
-  EXPECT_FALSE(is_there("client-1"));
+  EXPECT_TRUE(contains("new") && contains("client-0"));
+  EXPECT_FALSE(contains("client-1"));
 }
 
 }  // namespace

@@ -45,7 +45,7 @@ template <security::Operation operation, protocol::ApiKey api>
 // An operation on one partition. run() executes on the partition's owning shard. If this node does not lead the
 // partition, reject() is called with the error instead.
 template <class Call>
-concept AsksPartition = requires(const Call& call, replicas::Partition& partition, protocol::ErrorCode error) {
+concept PartitionOperation = requires(const Call& call, replicas::Partition& partition, protocol::ErrorCode error) {
   { call.access } -> std::convertible_to<security::Authorized>;
   { call.key } -> std::convertible_to<replicas::PartitionKey>;
   { call.run(partition) } -> std::same_as<runtime::task<void>>;
@@ -53,8 +53,8 @@ concept AsksPartition = requires(const Call& call, replicas::Partition& partitio
 };
 
 // Whether this replica may serve the call. Only the leader may, unless the call defines accepts().
-template <AsksPartition Call>
-[[nodiscard]] bool may_answer(const Call& call, const replicas::Partition& partition) {
+template <PartitionOperation Call>
+[[nodiscard]] bool can_serve(const Call& call, const replicas::Partition& partition) {
   if constexpr (requires { call.accepts(partition); })
     return call.accepts(partition);
   else
@@ -63,12 +63,13 @@ template <AsksPartition Call>
 
 // The error for a replica that cannot serve the call. As in Kafka, a leader epoch mismatch takes precedence: it tells
 // the client whether its own metadata or this node's is stale (KIP-320).
-template <AsksPartition Call>
-[[nodiscard]] protocol::ErrorCode error_of_replica(const Call& call, const replicas::Partition& partition) {
-  const protocol::ErrorCode error = partition.refusal();
+template <PartitionOperation Call>
+[[nodiscard]] protocol::ErrorCode replica_error(const Call& call, const replicas::Partition& partition) {
+  const protocol::ErrorCode error = partition.unavailable_error();
   if constexpr (requires { call.current_leader_epoch; }) {
-    const protocol::ErrorCode of_epoch = partition.check_leader_epoch(call.current_leader_epoch);
-    if (error == protocol::ErrorCode::not_leader_or_follower && of_epoch != protocol::ErrorCode::none) return of_epoch;
+    const protocol::ErrorCode epoch_error = partition.check_leader_epoch(call.current_leader_epoch);
+    if (error == protocol::ErrorCode::not_leader_or_follower && epoch_error != protocol::ErrorCode::none)
+      return epoch_error;
   }
   return error;
 }
@@ -80,10 +81,10 @@ struct PartitionCall {
   int32_t current_leader_epoch = -1;  // as sent by the client; -1 if unknown
   std::function<runtime::task<void>(replicas::Partition&)> run;
   std::function<void(protocol::ErrorCode)> reject;
-  bool takes_any_replica = false;
+  bool accepts_any_replica = false;
 
   [[nodiscard]] bool accepts(const replicas::Partition& partition) const {
-    return takes_any_replica || partition.may_serve_as_leader();
+    return accepts_any_replica || partition.may_serve_as_leader();
   }
 };
 
@@ -92,55 +93,55 @@ struct PartitionCall {
 template <class Call>
 inline constexpr bool is_concurrent = requires { requires Call::is_concurrent; };
 
-template <AsksPartition Call>
-runtime::task<void> call_partitions_here(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
-  runtime::Scope answers;
+template <PartitionOperation Call>
+runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
+  runtime::Scope work;
   size_t served = 0;
   // Each concurrent call uses kilobytes while it waits, so limit the number of duplicate partitions in a request.
-  constexpr size_t max_repeats = 2000;
-  std::unordered_set<const replicas::Partition*> named;
-  auto is_excess = [&, repeats = size_t{0}](const replicas::Partition* partition) mutable {
-    return calls.size() > max_repeats && !named.insert(partition).second && ++repeats > max_repeats;
+  constexpr size_t max_duplicates = 2000;
+  std::unordered_set<const replicas::Partition*> seen;
+  auto is_excess = [&, duplicates = size_t{0}](const replicas::Partition* partition) mutable {
+    return calls.size() > max_duplicates && !seen.insert(partition).second && ++duplicates > max_duplicates;
   };
   for (const Call& call : calls) {
-    if (&shard.replicas.home_of(call.key.topic_id, call.key.partition) != &shard) continue;
+    if (&shard.replicas.shard_of(call.key.topic_id, call.key.partition) != &shard) continue;
     // Never yield between appends: the connection's next request could overtake them.
     if (!is_concurrent<Call> && ++served % 16 == 0 && shard.shard.is_turn_long()) co_await runtime::yield();
     replicas::Partition* partition = shard.find(call.key.topic_id, call.key.partition);
     if (partition == nullptr)
-      call.reject(shard.absent_error(call.key));
-    else if (!may_answer(call, *partition))
-      call.reject(error_of_replica(call, *partition));
+      call.reject(shard.missing_partition_error(call.key));
+    else if (!can_serve(call, *partition))
+      call.reject(replica_error(call, *partition));
     else if (is_concurrent<Call> && is_excess(partition))
       call.reject(protocol::ErrorCode::invalid_request);
     else if (is_concurrent<Call> && calls.size() > 1)
-      answers.spawn(call.run(*partition));
+      work.spawn(call.run(*partition));
     else
       co_await call.run(*partition);
   }
-  if (answers.running() > 0) co_await answers.join();
+  if (work.running() > 0) co_await work.join();
 }
 
 // Runs each shard's calls in order, sequentially unless they are concurrent, and different shards in parallel.
 // `metered_client`, if not null, is charged for the time spent on other shards.
-template <AsksPartition Call>
+template <PartitionOperation Call>
 runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Call> calls,
-                                    MeteredClientPtr payer = nullptr) {
-  const auto home_of = [&](const Call& call) { return &replicas.home_of(call.key.topic_id, call.key.partition); };
-  const auto call_there = [&, here = &runtime::Shard::current()](replicas::ReplicaShard& shard) {
-    auto answers = call_partitions_here(shard, calls);
-    const bool is_timed = payer != nullptr && payer->time.bucket != nullptr;
-    return is_timed && &shard.shard != here ? charge_time(payer, std::move(answers)) : std::move(answers);
+                                    MeteredClientPtr metered_client = nullptr) {
+  const auto shard_of = [&](const Call& call) { return &replicas.shard_of(call.key.topic_id, call.key.partition); };
+  const auto run_on_shard = [&, origin = &runtime::Shard::current()](replicas::ReplicaShard& shard) {
+    auto work = call_local_partitions(shard, calls);
+    const bool is_timed = metered_client != nullptr && metered_client->time.bucket != nullptr;
+    return is_timed && &shard.shard != origin ? charge_time(metered_client, std::move(work)) : std::move(work);
   };
   if (calls.empty()) co_return;
-  if (std::ranges::adjacent_find(calls, std::not_equal_to(), home_of) == calls.end()) {
-    replicas::ReplicaShard& home = *home_of(calls.front());
-    if (&home.shard == &runtime::Shard::current()) co_return co_await call_there(home);
-    co_return co_await runtime::call_on(home.shard, [&] { return call_there(home); });
+  if (std::ranges::adjacent_find(calls, std::not_equal_to(), shard_of) == calls.end()) {
+    replicas::ReplicaShard& owner = *shard_of(calls.front());
+    if (&owner.shard == &runtime::Shard::current()) co_return co_await run_on_shard(owner);
+    co_return co_await runtime::call_on(owner.shard, [&] { return run_on_shard(owner); });
   }
-  std::vector<bool> is_home(replicas.shards.size(), false);
-  for (const Call& call : calls) is_home[static_cast<size_t>(home_of(call)->shard.index())] = true;
-  co_await replicas.shards.on_some([&](size_t shard) { return is_home[shard]; }, call_there);
+  std::vector<bool> has_calls(replicas.shards.size(), false);
+  for (const Call& call : calls) has_calls[static_cast<size_t>(shard_of(call)->shard.index())] = true;
+  co_await replicas.shards.on_some([&](size_t shard) { return has_calls[shard]; }, run_on_shard);
 }
 
 }  // namespace moldau::broker

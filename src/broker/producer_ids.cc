@@ -9,23 +9,23 @@ using protocol::ErrorCode;
 using runtime::task;
 
 task<result<ProducerId, ErrorCode>> ProducerIds::next() {
-  return runtime::call_on(replicas_.first_shard().shard, [this] { return next_here(); });
+  return runtime::call_on(replicas_.first_shard().shard, [this] { return next_local(); });
 }
 
-task<result<ProducerId, ErrorCode>> ProducerIds::next_here() {
-  const runtime::Mutex::Held held = co_await allocating_.lock();
-  const std::optional<ProducerId> ready = ids_.take();
+task<result<ProducerId, ErrorCode>> ProducerIds::next_local() {
+  const runtime::Mutex::Guard lock = co_await allocating_.lock();
+  const std::optional<ProducerId> ready = ids_.allocate();
   if (ids_.should_request_block(runtime::Shard::current().now_ms())) {
     protocol::AllocateProducerIdsRequest request;
     request.broker_id = replicas_.config.node_id.value();
     const metadata::Broker* self = replicas_.self();
     request.broker_epoch = self == nullptr ? -1 : self->epoch;
     const protocol::AllocateProducerIdsResponse block =
-        co_await controller_.ask(security::Authorized::as_node(), std::move(request), 0);
+        co_await controller_.send(security::Authorized::as_node(), std::move(request), 0);
     ids_.on_block(block, runtime::Shard::current().now_ms());
   }
   if (ready) co_return *ready;
-  if (const std::optional<ProducerId> id = ids_.take()) co_return *id;
+  if (const std::optional<ProducerId> id = ids_.allocate()) co_return *id;
   co_return fail(ErrorCode::coordinator_load_in_progress);  // clients retry
 }
 

@@ -22,7 +22,7 @@ class ProducerIds {
   [[nodiscard]] runtime::task<result<ProducerId, protocol::ErrorCode>> next();
 
  private:
-  [[nodiscard]] runtime::task<result<ProducerId, protocol::ErrorCode>> next_here();
+  [[nodiscard]] runtime::task<result<ProducerId, protocol::ErrorCode>> next_local();
 
   replicas::Replicas& replicas_;
   quorum::ControllerChannel& controller_;

@@ -5,61 +5,61 @@
 
 namespace moldau::broker {
 
-std::string_view refusal_kind_name(RefusalKind kind) {
+std::string_view rejection_kind_name(RejectionKind kind) {
   switch (kind) {
-    case RefusalKind::frame_size:
+    case RejectionKind::frame_size:
       return "frame_size";
-    case RefusalKind::tls:
+    case RejectionKind::tls:
       return "tls";
-    case RefusalKind::http:
+    case RejectionKind::http:
       return "http";
-    case RefusalKind::header:
+    case RejectionKind::header:
       return "header";
-    case RefusalKind::unknown_api:
+    case RejectionKind::unknown_api:
       return "unknown_api";
-    case RefusalKind::unsupported_version:
+    case RejectionKind::unsupported_version:
       return "unsupported_version";
-    case RefusalKind::malformed_request:
+    case RejectionKind::malformed_request:
       return "malformed_request";
-    case RefusalKind::memory:
+    case RejectionKind::memory:
       return "memory";
-    case RefusalKind::slow:
+    case RejectionKind::slow:
       return "slow";
-    case RefusalKind::unanswered:
+    case RejectionKind::unanswered:
       return "unanswered";
-    case RefusalKind::authentication:
+    case RejectionKind::authentication:
       return "authentication";
   }
   return "other";
 }
 
-Refusals::Refusals(MetricRegistry& metrics)
+RejectionLog::RejectionLog(MetricRegistry& metrics)
     : metrics_(metrics), limit_([] { return runtime::Shard::current().now_us() / 1000; }) {
-  for (size_t i = 0; i < refusal_kinds; ++i)
+  for (size_t i = 0; i < rejection_kind_count; ++i)
     counters_[i] = &metrics.counter("moldau_refused_total", "Connections closed because client input was rejected.",
-                                    {{"reason", std::string(refusal_kind_name(static_cast<RefusalKind>(i)))}});
+                                    {{"reason", std::string(rejection_kind_name(static_cast<RejectionKind>(i)))}});
 }
 
-static void log_closed_before(const LineLimit::HeldBack& held) {
-  if (!held.line.empty())
-    log_warning("closed {} more connections from {}: {}", held.times, held.source, held.line);
-  else if (!held.source.empty())
-    log_warning("closed {} other connections from {}", held.times, held.source);
+static void log_suppressed(const LogRateLimiter::Suppressed& suppressed) {
+  if (!suppressed.line.empty())
+    log_warning("closed {} more connections from {}: {}", suppressed.count, suppressed.source, suppressed.line);
+  else if (!suppressed.source.empty())
+    log_warning("closed {} other connections from {}", suppressed.count, suppressed.source);
   else
-    log_warning("closed {} connections from other addresses", held.times);
+    log_warning("closed {} connections from other addresses", suppressed.count);
 }
 
-void Refusals::count(const Refusal& refusal, std::string_view listener, std::string_view peer) {
-  counters_[static_cast<size_t>(refusal.kind)]->add();
-  for (const LineLimit::HeldBack& held : limit_.take_held_back()) log_closed_before(held);
+void RejectionLog::count(const Rejection& rejection, std::string_view listener, std::string_view peer) {
+  counters_[static_cast<size_t>(rejection.kind)]->add();
+  for (const LogRateLimiter::Suppressed& suppressed : limit_.take_suppressed()) log_suppressed(suppressed);
   const std::string source = fmt::format("{} on listener {}", peer, listener);
   // Only authentication failures are distinguished by their message, which includes the user name.
-  const bool is_login = refusal.kind == RefusalKind::authentication;
-  const std::string line = is_login ? refusal.detail : std::string(refusal_kind_name(refusal.kind));
-  if (limit_.admits(source, line)) log_warning("closed a connection from {}: {}", source, refusal.detail);
+  const bool is_authentication = rejection.kind == RejectionKind::authentication;
+  const std::string line = is_authentication ? rejection.detail : std::string(rejection_kind_name(rejection.kind));
+  if (limit_.should_log(source, line)) log_warning("closed a connection from {}: {}", source, rejection.detail);
 }
 
-void Refusals::count_failed_login(const std::string& listener, const std::string& mechanism) {
+void RejectionLog::count_authentication_failure(const std::string& listener, const std::string& mechanism) {
   metrics_
       .counter("moldau_failed_logins_total", "Failed authentication attempts.",
                {{"listener", listener}, {"mechanism", mechanism}})

@@ -12,7 +12,7 @@
 
 namespace moldau::broker {
 
-enum class RefusalKind : uint8_t {
+enum class RejectionKind : uint8_t {
   frame_size,
   tls,
   http,
@@ -25,28 +25,28 @@ enum class RefusalKind : uint8_t {
   unanswered,
   authentication
 };
-inline constexpr size_t refusal_kinds = 11;
+inline constexpr size_t rejection_kind_count = 11;
 
-struct Refusal {
-  RefusalKind kind = RefusalKind::malformed_request;
+struct Rejection {
+  RejectionKind kind = RejectionKind::malformed_request;
   std::string detail;  // the log message
 };
 
-[[nodiscard]] std::string_view refusal_kind_name(RefusalKind kind);
+[[nodiscard]] std::string_view rejection_kind_name(RejectionKind kind);
 
 // Tracks the rejections on one shard.
-class Refusals {
+class RejectionLog {
  public:
-  explicit Refusals(MetricRegistry& metrics);
+  explicit RejectionLog(MetricRegistry& metrics);
   // `peer`: the client's address.
-  void count(const Refusal& refusal, std::string_view listener, std::string_view peer);
+  void count(const Rejection& rejection, std::string_view listener, std::string_view peer);
   // Counts an authentication failure; count() logs it.
-  void count_failed_login(const std::string& listener, const std::string& mechanism);
+  void count_authentication_failure(const std::string& listener, const std::string& mechanism);
 
  private:
   MetricRegistry& metrics_;
-  std::array<Counter*, refusal_kinds> counters_{};
-  LineLimit limit_;
+  std::array<Counter*, rejection_kind_count> counters_{};
+  LogRateLimiter limit_;
 };
 
 }  // namespace moldau::broker

@@ -22,21 +22,21 @@ TEST(RejectionLog, noisy_client_does_not_suppress_logs_about_others) {
   bool done = false;
   world.boot(world.add_node("node"), [&](runtime::Environment&) -> runtime::task<void> {
     MetricRegistry metrics;
-    Refusals refusals(metrics);
-    const Refusal bob{RefusalKind::authentication, "its login failed: wrong password for user bob"};
-    const Refusal admin{RefusalKind::authentication, "its login failed: wrong password for user admin"};
-    for (int i = 0; i < 100; ++i) refusals.count(bob, "INSIDE", "10.0.0.1");
-    refusals.count(bob, "OUTSIDE", "10.0.0.1");
-    refusals.count(bob, "INSIDE", "10.6.6.6");
-    refusals.count(admin, "INSIDE", "10.0.0.1");
+    RejectionLog rejections(metrics);
+    const Rejection bob{RejectionKind::authentication, "its login failed: wrong password for user bob"};
+    const Rejection admin{RejectionKind::authentication, "its login failed: wrong password for user admin"};
+    for (int i = 0; i < 100; ++i) rejections.count(bob, "INSIDE", "10.0.0.1");
+    rejections.count(bob, "OUTSIDE", "10.0.0.1");
+    rejections.count(bob, "INSIDE", "10.6.6.6");
+    rejections.count(admin, "INSIDE", "10.0.0.1");
     for (int i = 1; i < 4; ++i)
-      refusals.count({RefusalKind::frame_size, fmt::format("invalid frame size -{}", i)}, "INSIDE", "10.0.0.1");
+      rejections.count({RejectionKind::frame_size, fmt::format("invalid frame size -{}", i)}, "INSIDE", "10.0.0.1");
     EXPECT_THAT(lines, ElementsAre(AllOf(HasSubstr("10.0.0.1 on listener INSIDE"), HasSubstr("user bob")),
                                    HasSubstr("10.0.0.1 on listener OUTSIDE"), HasSubstr("10.6.6.6 on listener INSIDE"),
                                    HasSubstr("user admin"), HasSubstr("invalid frame size -1")));
     lines.clear();
-    co_await runtime::sleep_ms(LineLimit::interval_ms);
-    refusals.count(admin, "INSIDE", "10.0.0.1");
+    co_await runtime::sleep_ms(LogRateLimiter::interval_ms);
+    rejections.count(admin, "INSIDE", "10.0.0.1");
     EXPECT_THAT(lines, ElementsAre(HasSubstr("closed 2 more connections from 10.0.0.1 on listener INSIDE: frame_size"),
                                    AllOf(HasSubstr("closed 99 more"), HasSubstr("user bob")), HasSubstr("user admin")));
     done = true;

@@ -31,10 +31,10 @@ metadata::ConfigMap config_after(const RequestContext& context, const Request& c
   const metadata::MetadataImage& image = *context.image();
   const std::string self = std::to_string(context.broker.config.node_id.value());
   const metadata::ConfigContext node{.node_id = context.broker.config.node_id.value(),
-                                     .fixed = &context.broker.replicas.given_config};
-  metadata::ConfigMap for_all = image.find_configs(metadata::ResourceType::broker, "");
-  metadata::ConfigMap for_this = image.find_configs(metadata::ResourceType::broker, self);
-  metadata::ConfigMap& changed = resource.resource_name.empty() ? for_all : for_this;
+                                     .static_config = &context.broker.replicas.static_config};
+  metadata::ConfigMap cluster_defaults = image.find_configs(metadata::ResourceType::broker, "");
+  metadata::ConfigMap per_broker = image.find_configs(metadata::ResourceType::broker, self);
+  metadata::ConfigMap& changed = resource.resource_name.empty() ? cluster_defaults : per_broker;
   for (const auto& record : records_of(change, node, image)) {
     const auto* setting = std::get_if<protocol::ConfigRecord>(&record.message);
     if (setting == nullptr) continue;
@@ -43,16 +43,16 @@ metadata::ConfigMap config_after(const RequestContext& context, const Request& c
     else
       changed.erase(setting->name);
   }
-  return metadata::effective_broker_config(context.broker.replicas.given_config,
-                                           metadata::applicable_dynamic_values(for_all, false),
-                                           metadata::applicable_dynamic_values(for_this, true));
+  return metadata::effective_broker_config(context.broker.replicas.static_config,
+                                           metadata::applicable_dynamic_values(cluster_defaults, false),
+                                           metadata::applicable_dynamic_values(per_broker, true));
 }
 
 template <class Request>
-task<std::vector<ConfigRefusal>> refuse(const RequestContext& context, Request& request) {
-  std::vector<ConfigRefusal> refused;
+task<std::vector<ConfigRejection>> reject_invalid_configs(const RequestContext& context, Request& request) {
+  std::vector<ConfigRejection> rejections;
   const std::string self = std::to_string(context.broker.config.node_id.value());
-  const auto concerns_listeners = [](const auto& setting) {
+  const auto affects_listeners = [](const auto& setting) {
     return setting.name.starts_with("listener") || setting.name.starts_with("ssl.") ||
            setting.name.starts_with("sasl.");
   };
@@ -60,33 +60,33 @@ task<std::vector<ConfigRefusal>> refuse(const RequestContext& context, Request& 
   auto kept = request.resources;
   kept.clear();
   for (auto& resource : request.resources) {
-    const bool concerns_this_node =
+    const bool affects_this_node =
         static_cast<metadata::ResourceType>(resource.resource_type) == metadata::ResourceType::broker &&
         (resource.resource_name.empty() || resource.resource_name == self);
-    if (concerns_this_node && (replaces_all || std::ranges::any_of(resource.configs, concerns_listeners))) {
+    if (affects_this_node && (replaces_all || std::ranges::any_of(resource.configs, affects_listeners))) {
       Request change;
       change.resources.push_back(resource);
-      const auto checked = co_await context.broker.check_config(config_after(context, change));
-      if (!checked) {
-        refused.push_back({resource.resource_name, checked.error()});
+      const auto status = co_await context.broker.validate_config(config_after(context, change));
+      if (!status) {
+        rejections.push_back({resource.resource_name, status.error()});
         continue;
       }
     }
     kept.push_back(std::move(resource));
   }
   request.resources = std::move(kept);
-  co_return refused;
+  co_return rejections;
 }
 
 }  // namespace
 
-task<std::vector<ConfigRefusal>> refuse_unusable(const RequestContext& context,
-                                                 protocol::AlterConfigsRequest& request) {
-  return refuse(context, request);
+task<std::vector<ConfigRejection>> validate_broker_configs(const RequestContext& context,
+                                                           protocol::AlterConfigsRequest& request) {
+  return reject_invalid_configs(context, request);
 }
-task<std::vector<ConfigRefusal>> refuse_unusable(const RequestContext& context,
-                                                 protocol::IncrementalAlterConfigsRequest& request) {
-  return refuse(context, request);
+task<std::vector<ConfigRejection>> validate_broker_configs(const RequestContext& context,
+                                                           protocol::IncrementalAlterConfigsRequest& request) {
+  return reject_invalid_configs(context, request);
 }
 
 }  // namespace moldau::broker

@@ -11,15 +11,15 @@
 
 namespace moldau::broker {
 
-struct ConfigRefusal {
+struct ConfigRejection {
   std::string resource_name;  // broker id; empty for the cluster-wide default
-  std::string problem;
+  std::string message;
 };
 
 // Removes the resources that this broker could not apply from `request`, and returns their errors.
-[[nodiscard]] runtime::task<std::vector<ConfigRefusal>> refuse_unusable(const RequestContext& context,
-                                                                        protocol::AlterConfigsRequest& request);
-[[nodiscard]] runtime::task<std::vector<ConfigRefusal>> refuse_unusable(
+[[nodiscard]] runtime::task<std::vector<ConfigRejection>> validate_broker_configs(
+    const RequestContext& context, protocol::AlterConfigsRequest& request);
+[[nodiscard]] runtime::task<std::vector<ConfigRejection>> validate_broker_configs(
     const RequestContext& context, protocol::IncrementalAlterConfigsRequest& request);
 
 }  // namespace moldau::broker

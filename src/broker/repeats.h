@@ -9,24 +9,26 @@
 namespace moldau::broker {
 
 template <class Key>
-class Repeats {
+class DuplicateLimiter {
  public:
   // Use a lower limit when each entry is expensive, such as a whole group.
-  explicit Repeats(size_t max_repeats = 16) : max_repeats_(max_repeats) {}
+  explicit DuplicateLimiter(size_t max_duplicates = 16) : max_duplicates_(max_duplicates) {}
 
   // Records an occurrence and returns whether it exceeds the limit.
-  [[nodiscard]] bool is_excess(Key key) { return !seen_.insert(std::move(key)).second && ++repeats_ > max_repeats_; }
+  [[nodiscard]] bool is_excess(Key key) {
+    return !seen_.insert(std::move(key)).second && ++duplicates_ > max_duplicates_;
+  }
 
   // Removes the excess duplicates from `items`.
-  template <class Thing, class KeyOf>
-  void drop_from(std::vector<Thing>& things, KeyOf key_of) {
-    std::erase_if(things, [&](const Thing& thing) { return is_excess(key_of(thing)); });
+  template <class Item, class KeyOf>
+  void drop_from(std::vector<Item>& items, KeyOf key_of) {
+    std::erase_if(items, [&](const Item& item) { return is_excess(key_of(item)); });
   }
 
  private:
-  size_t max_repeats_;
+  size_t max_duplicates_;
   std::set<Key> seen_;
-  size_t repeats_ = 0;
+  size_t duplicates_ = 0;
 };
 
 }  // namespace moldau::broker

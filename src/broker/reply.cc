@@ -20,8 +20,8 @@ protocol::Writer begin_reply(const RequestContext& context) {
 Reply end_reply(const RequestContext& context, protocol::Writer writer) {
   Reply reply;
   if (writer.failed()) {
-    reply.refusal = Refusal{RefusalKind::unanswered,
-                            fmt::format("{}: {}", protocol::find_api(context.api_key)->name, unencodable_response)};
+    reply.rejection = Rejection{RejectionKind::unanswered,
+                                fmt::format("{}: {}", protocol::find_api(context.api_key)->name, unencodable_response)};
     return reply;
   }
   writer.patch_int32(0, static_cast<int32_t>(writer.total_size() - size_prefix_bytes));
@@ -32,15 +32,16 @@ Reply end_reply(const RequestContext& context, protocol::Writer writer) {
   return reply;
 }
 
-Reply refuse_malformed(const RequestContext& context, const protocol::DecodeError& error) {
+Reply reject_malformed(const RequestContext& context, const protocol::DecodeError& error) {
   const protocol::ApiInfo* api = protocol::find_api(context.api_key);
   Reply reply;
-  const bool is_heavy = error.reason == protocol::DecodeError::Reason::too_heavy;
-  reply.refusal =
-      is_heavy ? Refusal{RefusalKind::memory,
-                         fmt::format("{} request {}. Split it into smaller requests", api->name, error.to_string())}
-               : Refusal{RefusalKind::malformed_request, fmt::format("malformed {} request, version {}: {}", api->name,
-                                                                     context.version, error.to_string())};
+  const bool is_heavy = error.reason == protocol::DecodeError::Reason::weight_over_limit;
+  reply.rejection =
+      is_heavy
+          ? Rejection{RejectionKind::memory,
+                      fmt::format("{} request {}. Split it into smaller requests", api->name, error.to_string())}
+          : Rejection{RejectionKind::malformed_request, fmt::format("malformed {} request, version {}: {}", api->name,
+                                                                    context.version, error.to_string())};
   return reply;
 }
 

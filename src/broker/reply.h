@@ -20,7 +20,7 @@ inline constexpr const char* unencodable_response =
 // in order. If encoding failed, the reply closes the connection.
 [[nodiscard]] Reply end_reply(const RequestContext& context, protocol::Writer writer);
 
-[[nodiscard]] Reply refuse_malformed(const RequestContext& context, const protocol::DecodeError& error);
+[[nodiscard]] Reply reject_malformed(const RequestContext& context, const protocol::DecodeError& error);
 
 [[nodiscard]] protocol::Reader body_reader(const RequestContext& context);
 // Charges the decoded request to the connection's memory, and releases the frame unless records point into it. Returns
@@ -32,7 +32,7 @@ template <class Request>
   protocol::Reader reader = body_reader(context);
   auto request = protocol::decode<Request>(reader, context.version);
   if (request && !charge_request(context, reader))
-    return fail(protocol::DecodeError{.reason = protocol::DecodeError::Reason::too_heavy});
+    return fail(protocol::DecodeError{.reason = protocol::DecodeError::Reason::weight_over_limit});
   return request;
 }
 
@@ -68,5 +68,5 @@ template <class Response>
 // handler.
 #define MOLDAU_DECODE(Type, name, context)                                                            \
   auto name##_decoded = ::moldau::broker::decode_request<::moldau::protocol::Type>(context);          \
-  if (!name##_decoded) co_return ::moldau::broker::refuse_malformed(context, name##_decoded.error()); \
+  if (!name##_decoded) co_return ::moldau::broker::reject_malformed(context, name##_decoded.error()); \
   ::moldau::protocol::Type& name = *name##_decoded

@@ -6,7 +6,7 @@
 namespace moldau::broker {
 namespace {
 
-runtime::task<void> unencodable_story(server::TestBroker& broker) {
+runtime::task<void> unencodable_scenario(server::TestBroker& broker) {
   RequestContext context{.broker = broker.broker(),
                          .shard = broker.broker().shards.first(),
                          .connection = broker.client(),
@@ -18,11 +18,11 @@ runtime::task<void> unencodable_story(server::TestBroker& broker) {
   const auto sent = protocol::decode<protocol::FindCoordinatorResponse>(ByteView(reply.frame).subspan(8), 2);
   EXPECT_EQ(sent.value().error_code, protocol::ErrorCode::unknown_server_error);
   context.version = 4;  // no top-level error code, so an empty response would look like success
-  EXPECT_TRUE(make_reply(context, response).refusal.has_value());
+  EXPECT_TRUE(make_reply(context, response).rejection.has_value());
   co_return;
 }
 
-TEST(Reply, encoding_failure_affects_only_its_request) { server::with_broker(unencodable_story); }
+TEST(Reply, encoding_failure_affects_only_its_request) { server::with_broker(unencodable_scenario); }
 
 }  // namespace
 }  // namespace moldau::broker

@@ -57,9 +57,9 @@ struct ClientConnection {
   UnconfirmedBatches unconfirmed_batches;
   uint64_t follower_fetches = 0;  // each new follower fetch completes earlier parked ones
   std::weak_ptr<replicas::FetchWatch> waiting_fetch;
-  bool is_forwarded = false;              // by a broker, in an Envelope
-  bool needs_another_controller = false;  // the last request failed with NOT_CONTROLLER
-  int64_t paused_until_us = 0;            // the connection is muted until then
+  bool is_forwarded = false;        // by a broker, in an Envelope
+  bool got_not_controller = false;  // the last request failed with NOT_CONTROLLER
+  int64_t throttled_until_us = 0;   // the connection is muted until then
 };
 
 [[nodiscard]] inline security::Caller caller_of(const ClientConnection& connection) {
@@ -78,7 +78,7 @@ struct RequestContext {
   std::shared_ptr<void> bytes;  // keeps `body` and all views into it alive
   int64_t received_us = 0;      // on the shard's clock
   // The client's quota state, if quotas may apply. A handler resets it if the client turns out to be another node.
-  std::shared_ptr<const MeteredClient> payer = nullptr;
+  std::shared_ptr<const MeteredClient> metered_client = nullptr;
   RequestMemory::Charge memory;  // covers the decoded request and its processing
 
   // The latest metadata image on this shard.
@@ -93,12 +93,12 @@ struct Reply {
     uint64_t position = 0;
     uint64_t size_bytes = 0;
   };
-  Bytes frame;                                      // empty if there is no response (Produce with acks=0)
-  std::vector<FileRange> ranges;                    // sorted by after_bytes
-  std::vector<std::shared_ptr<const void>> owners;  // objects that must stay alive until the response is sent
-  std::optional<Refusal> refusal;                   // if set, the connection closes without a response
-  bool closes = false;                              // the connection closes after this response
-  std::shared_ptr<const MeteredClient> payer;       // charged for the send time; may be null
+  Bytes frame;                                          // empty if there is no response (Produce with acks=0)
+  std::vector<FileRange> ranges;                        // sorted by after_bytes
+  std::vector<std::shared_ptr<const void>> owners;      // objects that must stay alive until the response is sent
+  std::optional<Rejection> rejection;                   // if set, the connection closes without a response
+  bool close_connection = false;                        // the connection closes after this response
+  std::shared_ptr<const MeteredClient> metered_client;  // charged for the send time; may be null
 };
 
 }  // namespace moldau::broker

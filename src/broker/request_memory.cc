@@ -35,21 +35,22 @@ RequestMemory::Charge::~Charge() {
   holder_->memory_.used_bytes_ -= bytes_;
 }
 
-void RequestMemory::make_room(Holder& growing) {
+void RequestMemory::make_room(Holder& requester) {
   constexpr size_t large_bytes = 1 << 20;
-  enforce(growing, limit_bytes_, 0);
-  if (growing.bytes_ - growing.protected_bytes_ > large_bytes && is_memory_low_())
-    enforce(growing, limit_bytes_ / 4, large_bytes);
+  enforce(requester, limit_bytes_, 0);
+  if (requester.bytes_ - requester.protected_bytes_ > large_bytes && is_memory_low_())
+    enforce(requester, limit_bytes_ / 4, large_bytes);
 }
 
-void RequestMemory::enforce(Holder& growing, size_t limit_bytes, size_t min_bytes) {
-  if (used_bytes_ - growing.bytes_ <= limit_bytes || growing.bytes_ <= allowance_bytes || growing.is_closed_) return;
+void RequestMemory::enforce(Holder& requester, size_t limit_bytes, size_t min_bytes) {
+  if (used_bytes_ - requester.bytes_ <= limit_bytes || requester.bytes_ <= allowance_bytes || requester.is_closed_)
+    return;
   size_t others_bytes = 0;
   size_t open_bytes = 0;
   size_t largest_bytes = 0;
   std::vector<Holder*> victims;
   for (Holder* holder : holders_) {
-    if (holder == &growing || holder->bytes_ < min_bytes) continue;
+    if (holder == &requester || holder->bytes_ < min_bytes) continue;
     others_bytes += holder->bytes_;
     largest_bytes = std::max(largest_bytes, holder->bytes_);
     if (holder->is_closed_) continue;
@@ -57,7 +58,7 @@ void RequestMemory::enforce(Holder& growing, size_t limit_bytes, size_t min_byte
     if (holder->bytes_ - holder->protected_bytes_ > allowance_bytes) victims.push_back(holder);
   }
   // Evicted connections may still hold memory, for example for group members waiting on a rebalance.
-  if (others_bytes - largest_bytes > limit_bytes * 3 / 2) return growing.evict_();
+  if (others_bytes - largest_bytes > limit_bytes * 3 / 2) return requester.evict_();
   std::ranges::sort(victims, std::greater(), &Holder::bytes_);
   for (Holder* victim : victims) {
     open_bytes -= victim->bytes_;

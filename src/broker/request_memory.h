@@ -33,7 +33,7 @@ class RequestMemory {
     // Whether the connection may start another request while earlier ones are in flight.
     [[nodiscard]] bool may_hold_more() const;
     // Marks the connection as closed, so evicting it would free no additional memory.
-    void note_closed() { is_closed_ = true; }
+    void mark_closed() { is_closed_ = true; }
     [[nodiscard]] bool is_closed() const { return is_closed_; }
 
    private:
@@ -77,9 +77,9 @@ class RequestMemory {
   [[nodiscard]] size_t used_bytes() const { return used_bytes_; }
 
  private:
-  void make_room(Holder& growing);
+  void make_room(Holder& requester);
   // Counts only the holders of at least `min_bytes`.
-  void enforce(Holder& growing, size_t limit_bytes, size_t min_bytes);
+  void enforce(Holder& requester, size_t limit_bytes, size_t min_bytes);
 
   size_t limit_bytes_;
   std::function<bool()> is_memory_low_;

@@ -9,57 +9,57 @@ namespace {
 
 constexpr size_t mib = 1 << 20;
 
-struct Holding {
-  explicit Holding(RequestMemory& memory) : holder(memory, [this] { holder.note_closed(); }) {}
+struct ChargedConnection {
+  explicit ChargedConnection(RequestMemory& memory) : holder(memory, [this] { holder.mark_closed(); }) {}
   RequestMemory::Holder holder;
   RequestMemory::Charge charge;
 };
 
 struct RequestMemoryTest : testing::Test {
-  Holding& hold(size_t bytes, bool is_protected = false) {
-    Holding& holding = holdings.emplace_back(memory);
-    holding.charge = RequestMemory::Charge(holding.holder, bytes, is_protected);
-    return holding;
+  ChargedConnection& hold(size_t bytes, bool is_protected = false) {
+    ChargedConnection& connection = connections.emplace_back(memory);
+    connection.charge = RequestMemory::Charge(connection.holder, bytes, is_protected);
+    return connection;
   }
   bool is_memory_low = false;
   RequestMemory memory{10 * mib, [this] { return is_memory_low; }};
-  std::deque<Holding> holdings;
+  std::deque<ChargedConnection> connections;
 };
 
 TEST_F(RequestMemoryTest, evicts_the_largest_holder) {
-  const Holding& huge = hold(50 * mib);
-  const Holding& large = hold(9 * mib);
-  const Holding& small = hold(2 * mib);
+  const ChargedConnection& huge = hold(50 * mib);
+  const ChargedConnection& large = hold(9 * mib);
+  const ChargedConnection& small = hold(2 * mib);
   EXPECT_FALSE(huge.holder.is_closed()) << "one response may exceed the limit";
-  const Holding& last = hold(20 * mib);
+  const ChargedConnection& last = hold(20 * mib);
   EXPECT_TRUE(huge.holder.is_closed());
   EXPECT_FALSE(large.holder.is_closed() || small.holder.is_closed() || last.holder.is_closed());
 }
 
 TEST_F(RequestMemoryTest, does_not_evict_protected_producers) {
-  const Holding& producer = hold(5 * mib, true);
+  const ChargedConnection& producer = hold(5 * mib, true);
   for (int i = 0; i < 13; ++i) hold(mib);
   EXPECT_FALSE(producer.holder.is_closed());
-  EXPECT_TRUE(holdings[1].holder.is_closed());
+  EXPECT_TRUE(connections[1].holder.is_closed());
 }
 
 TEST_F(RequestMemoryTest, rejects_large_requests_while_closed_connections_hold_too_much) {
   for (int i = 0; i < 6; ++i) hold(8 * mib);
   EXPECT_TRUE(hold(mib).holder.is_closed());
   EXPECT_FALSE(hold(RequestMemory::allowance_bytes).holder.is_closed());
-  holdings.clear();
+  connections.clear();
   EXPECT_EQ(memory.used_bytes(), 0U);
 }
 
 TEST_F(RequestMemoryTest, large_holder_cannot_start_another_request) {
   EXPECT_TRUE(hold(mib).holder.may_hold_more());
   EXPECT_FALSE(hold(20 * mib).holder.may_hold_more());
-  EXPECT_FALSE(holdings.front().holder.may_hold_more()) << "the shard is over its limit";
+  EXPECT_FALSE(connections.front().holder.may_hold_more()) << "the shard is over its limit";
 }
 
 TEST_F(RequestMemoryTest, keeps_fewer_large_holders_while_memory_is_low) {
-  const Holding& small = hold(mib / 2);
-  const Holding& large = hold(4 * mib);
+  const ChargedConnection& small = hold(mib / 2);
+  const ChargedConnection& large = hold(4 * mib);
   hold(3 * mib);
   is_memory_low = true;
   EXPECT_FALSE(hold(2 * mib).holder.is_closed() || small.holder.is_closed());

@@ -23,7 +23,7 @@ task<protocol::BrokerRegistrationResponse> register_broker(TestBroker& connectio
   node.incarnation_id = incarnation;
   node.endpoints = {{"PLAINTEXT", "10.0.0.2", 9092, 0}};
   node.log_dirs = {{2, 2}};
-  co_return co_await connection.ask<protocol::BrokerRegistrationResponse>(controller::broker_registration(node, -1));
+  co_return co_await connection.send<protocol::BrokerRegistrationResponse>(controller::broker_registration(node, -1));
 }
 
 task<protocol::BrokerHeartbeatResponse> heartbeat(TestBroker& connection, int64_t epoch) {
@@ -31,10 +31,10 @@ task<protocol::BrokerHeartbeatResponse> heartbeat(TestBroker& connection, int64_
   request.broker_id = 2;
   request.broker_epoch = epoch;
   request.current_metadata_offset = epoch;
-  co_return co_await connection.ask<protocol::BrokerHeartbeatResponse>(std::move(request));
+  co_return co_await connection.send<protocol::BrokerHeartbeatResponse>(std::move(request));
 }
 
-task<void> live_and_fall_silent(TestBroker& node) {
+task<void> heartbeat_then_stop(TestBroker& node) {
   TestBroker connection = connect_to_controller(node);
   const int64_t epoch = (co_await register_broker(connection, {1, 1})).broker_epoch;
   EXPECT_GT(epoch, 0);
@@ -45,7 +45,7 @@ task<void> live_and_fall_silent(TestBroker& node) {
   protocol::AllocateProducerIdsRequest ids;
   ids.broker_id = 2;
   ids.broker_epoch = epoch;
-  EXPECT_EQ((co_await connection.ask<protocol::AllocateProducerIdsResponse>(ids)).producer_id_len, 1000);
+  EXPECT_EQ((co_await connection.send<protocol::AllocateProducerIdsResponse>(ids)).producer_id_len, 1000);
 
   for (int i = 0; i < 10; ++i) {
     co_await runtime::sleep_ms(2000);
@@ -58,30 +58,32 @@ task<void> live_and_fall_silent(TestBroker& node) {
   EXPECT_FALSE(image_of(node).find_broker(1)->fenced) << "the local broker";
 }
 
-TEST(RemoteBroker, is_fenced_when_heartbeats_stop) { server::with_broker(live_and_fall_silent); }
+TEST(RemoteBroker, is_fenced_when_heartbeats_stop) { server::with_broker(heartbeat_then_stop); }
 
-protocol::CreateTopicsRequest creation(const std::string& topic, int32_t partitions) {
+protocol::CreateTopicsRequest single_topic_request(const std::string& topic, int32_t partitions) {
   protocol::CreateTopicsRequest request;
   request.topics.push_back({topic, partitions, 1, {}, {}, {}});
   return request;
 }
 
-int opened(TestBroker& node, const std::string& topic, int32_t partitions) {
+int count_open_partitions(TestBroker& node, const std::string& topic, int32_t partitions) {
   int count = 0;
   for (int32_t i = 0; i < partitions; ++i) count += replicas::find(node, topic, i) == nullptr ? 0 : 1;
   return count;
 }
 
-task<void> create_for_others(TestBroker& node) {
-  (void)co_await node.ask<protocol::CreateTopicsResponse>(creation("clients", 50));
-  EXPECT_EQ(opened(node, "clients", 50), 50);
+task<void> create_via_controller_listener(TestBroker& node) {
+  (void)co_await node.send<protocol::CreateTopicsResponse>(single_topic_request("clients", 50));
+  EXPECT_EQ(count_open_partitions(node, "clients", 50), 50);
   TestBroker connection = connect_to_controller(node);
-  const auto response = co_await connection.ask<protocol::CreateTopicsResponse>(creation("nodes", 50));
+  const auto response = co_await connection.send<protocol::CreateTopicsResponse>(single_topic_request("nodes", 50));
   EXPECT_EQ(response.topics.at(0).error_code, ErrorCode::none);
-  EXPECT_LT(opened(node, "nodes", 50), 50);
+  EXPECT_LT(count_open_partitions(node, "nodes", 50), 50);
 }
 
-TEST(RemoteBroker, response_does_not_wait_for_local_logs_to_open) { server::with_broker(create_for_others); }
+TEST(RemoteBroker, response_does_not_wait_for_local_logs_to_open) {
+  server::with_broker(create_via_controller_listener);
+}
 
 // A request frame without the size prefix, as Apache Kafka brokers embed it in an Envelope.
 template <class Request>
@@ -110,8 +112,8 @@ protocol::EnvelopeRequest envelope_with(Bytes request) {
 task<void> forward(TestBroker& node) {
   TestBroker connection = connect_to_controller(node);
   constexpr int16_t version = 7;
-  const auto response =
-      co_await connection.ask<protocol::EnvelopeResponse>(envelope_with(frame_of(creation("t", 1), version)));
+  const auto response = co_await connection.send<protocol::EnvelopeResponse>(
+      envelope_with(frame_of(single_topic_request("t", 1), version)));
   EXPECT_EQ(response.error_code, ErrorCode::none);
   protocol::Reader reader(*response.response_data);
   EXPECT_EQ(reader.int32(), 99);
@@ -120,14 +122,14 @@ task<void> forward(TestBroker& node) {
   EXPECT_TRUE(created && created->topics.at(0).error_code == ErrorCode::none);
 
   // An Envelope may contain only forwardable APIs.
-  auto wrong = envelope_with(frame_of(protocol::FetchRequest{}, 13));
-  EXPECT_EQ((co_await connection.ask<protocol::EnvelopeResponse>(wrong)).error_code, ErrorCode::invalid_request);
-  Bytes newer = frame_of(creation("t", 1), version);
+  auto invalid = envelope_with(frame_of(protocol::FetchRequest{}, 13));
+  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid)).error_code, ErrorCode::invalid_request);
+  Bytes newer = frame_of(single_topic_request("t", 1), version);
   store_be<int16_t>(newer.data() + sizeof(int16_t), 99);
-  wrong = envelope_with(std::move(newer));
-  EXPECT_EQ((co_await connection.ask<protocol::EnvelopeResponse>(wrong)).error_code, ErrorCode::unsupported_version);
-  wrong.request_principal = Bytes{};
-  EXPECT_EQ((co_await connection.ask<protocol::EnvelopeResponse>(wrong)).error_code,
+  invalid = envelope_with(std::move(newer));
+  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid)).error_code, ErrorCode::unsupported_version);
+  invalid.request_principal = Bytes{};
+  EXPECT_EQ((co_await connection.send<protocol::EnvelopeResponse>(invalid)).error_code,
             ErrorCode::principal_deserialization_failure);
 }
 

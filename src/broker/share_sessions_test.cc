@@ -23,11 +23,11 @@ TEST(ShareSessions, validate_the_session_epoch) {
 TEST(ShareSessions, are_limited_and_end_with_their_connection) {
   ShareSessions sessions(2, 3);
   const int a = 0, b = 0;
-  const auto of_a = sessions.open(&a, "g", "m", 0);
+  const auto session_a = sessions.open(&a, "g", "m", 0);
   ASSERT_TRUE(sessions.open(&a, "g", "m", 0));  // replaces the existing session
   ASSERT_TRUE(sessions.open(&b, "g", "m", 0));
   EXPECT_EQ(sessions.open(&b, "g", "n", 0).error(), ErrorCode::share_session_limit_reached);
-  EXPECT_EQ(sessions.close(&a), (*of_a)->holder->connection);
+  EXPECT_EQ(sessions.close(&a), (*session_a)->holder->connection);
   EXPECT_EQ(sessions.close(&a), std::nullopt);
   EXPECT_TRUE(sessions.open(&b, "g", "n", 0));
 }
@@ -42,7 +42,7 @@ TEST(ShareSessions, stay_within_the_memory_limit) {
   session.remove({zero_uuid, 1});
   EXPECT_TRUE(session.add({zero_uuid, 2}));
   session.move_to_end({zero_uuid, 0});
-  EXPECT_EQ(session.places(), (std::list<SharePlace>{{zero_uuid, 2}, {zero_uuid, 0}}));
+  EXPECT_EQ(session.partitions(), (std::list<TopicIdPartition>{{zero_uuid, 2}, {zero_uuid, 0}}));
 }
 
 }  // namespace

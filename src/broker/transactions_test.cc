@@ -37,11 +37,11 @@ constexpr int64_t time_ms = 1'750'000'000'000;
 
 // A fake transaction coordinator on broker 2 that handles only the requests of partition leaders.
 struct Coordinator {
-  ErrorCode verdict = ErrorCode::none;
+  ErrorCode error = ErrorCode::none;
   int requests = 0;
   int64_t delay_ms = 0;  // delays every response except the first
 
-  Bytes answer(ByteView frame) {
+  Bytes handle(ByteView frame) {
     Reader reader(frame);
     const auto key = static_cast<ApiKey>(reader.int16());
     const int16_t version = reader.int16();
@@ -57,21 +57,21 @@ struct Coordinator {
       EXPECT_EQ(key, ApiKey::add_partitions_to_txn);
       ++requests;
       writer.unsigned_varint(0);
-      encode(writer, judge(*decode<AddPartitionsToTxnRequest>(reader, version)), version);
+      encode(writer, make_response(*decode<AddPartitionsToTxnRequest>(reader, version)), version);
     }
     writer.patch_int32(0, static_cast<int32_t>(writer.size() - 4));
     return writer.take();
   }
-  AddPartitionsToTxnResponse judge(const AddPartitionsToTxnRequest& request) const {
+  AddPartitionsToTxnResponse make_response(const AddPartitionsToTxnRequest& request) const {
     AddPartitionsToTxnResponse response;
     for (const auto& transaction : request.transactions) {
       auto& result = response.results_by_transaction.emplace_back();
       result.transactional_id = transaction.transactional_id;
       for (const auto& topic : transaction.topics) {
-        auto& of_topic = result.topic_results.emplace_back();
-        of_topic.name = topic.name;
+        auto& topic_result = result.topic_results.emplace_back();
+        topic_result.name = topic.name;
         for (const int32_t partition : topic.partitions)
-          of_topic.results_by_partition.push_back({.partition_index = partition, .partition_error_code = verdict});
+          topic_result.results_by_partition.push_back({.partition_index = partition, .partition_error_code = error});
       }
     }
     return response;
@@ -86,9 +86,9 @@ task<void> serve(std::unique_ptr<runtime::Connection> connection, Coordinator& c
     input.insert(input.end(), chunk.begin(), chunk.begin() + static_cast<ptrdiff_t>(*count));
     while (input.size() >= 4 && input.size() >= 4 + static_cast<size_t>(load_be<int32_t>(input.data()))) {
       const size_t end = 4 + static_cast<size_t>(load_be<int32_t>(input.data()));
-      const Bytes answer = coordinator.answer(ByteView(input).first(end).subspan(4));
+      const Bytes response = coordinator.handle(ByteView(input).first(end).subspan(4));
       input.erase(input.begin(), input.begin() + static_cast<ptrdiff_t>(end));
-      const runtime::OutputPart part{.bytes = answer};
+      const runtime::OutputPart part{.bytes = response};
       if (coordinator.requests > 1) co_await runtime::sleep_ms(coordinator.delay_ms);
       if (!co_await connection->write({&part, 1})) break;
     }
@@ -113,15 +113,15 @@ task<void> register_coordinator(Broker& broker) {
   node.incarnation_id = {2, 2};
   node.endpoints = {{"PLAINTEXT", "10.0.0.2", 9092, 0}};
   node.log_dirs = {{2, 3}};
-  const auto registered =
-      co_await broker.controller.ask(security::Authorized::as_node(), controller::broker_registration(node, -1), 4);
-  EXPECT_EQ(registered.error_code, ErrorCode::none);
+  const auto registration =
+      co_await broker.controller.send(security::Authorized::as_node(), controller::broker_registration(node, -1), 4);
+  EXPECT_EQ(registration.error_code, ErrorCode::none);
   BrokerHeartbeatRequest heartbeat;
   heartbeat.broker_id = 2;
-  heartbeat.broker_epoch = registered.broker_epoch;
+  heartbeat.broker_epoch = registration.broker_epoch;
   heartbeat.current_metadata_offset = broker.replicas.first_shard().image->offset.value();
-  const auto beaten = co_await broker.controller.ask(security::Authorized::as_node(), heartbeat, 1);
-  EXPECT_FALSE(beaten.is_fenced);
+  const auto heartbeat_response = co_await broker.controller.send(security::Authorized::as_node(), heartbeat, 1);
+  EXPECT_FALSE(heartbeat_response.is_fenced);
 }
 
 // Creates a topic with replication factor 1 and the given partition leaders.
@@ -132,27 +132,30 @@ task<void> make_topic(TestBroker& broker, std::string name, std::vector<int32_t>
   topic.num_partitions = topic.replication_factor = -1;
   for (size_t i = 0; i < leaders.size(); ++i)
     topic.assignments.push_back({.partition_index = static_cast<int32_t>(i), .broker_ids = {leaders[i]}});
-  const auto response = co_await broker.ask<CreateTopicsResponse>(request);
+  const auto response = co_await broker.send<CreateTopicsResponse>(request);
   EXPECT_EQ(response.topics.at(0).error_code, ErrorCode::none) << response.topics.at(0).error_message.value_or("");
 }
 
-task<void> tell_story(TestBroker& broker, const Story& story) {
+task<void> run_with_topics(TestBroker& broker, const Scenario& scenario) {
   co_await register_coordinator(broker.broker());
   co_await make_topic(broker, "__transaction_state", {2});
   co_await make_topic(broker, "__consumer_offsets", {1});
   co_await make_topic(broker, "t", {1, 1, 2});
-  co_await story(broker);
+  co_await scenario(broker);
 }
 
-void with_coordinator(Coordinator& coordinator, const Story& story, uint64_t seed = 1, int64_t disk_latency_us = 0) {
+void with_coordinator(Coordinator& coordinator, const Scenario& scenario, uint64_t seed = 1,
+                      int64_t disk_latency_us = 0) {
   runtime::simulated::World world(seed);
   runtime::simulated::Node& server = world.add_node("10.0.0.1", 2);
   runtime::simulated::Node& other = world.add_node("10.0.0.2", 1);
-  if (disk_latency_us > 0) server.disk_faults.latency_us_max = disk_latency_us;
+  if (disk_latency_us > 0) server.disk_faults.max_latency_us = disk_latency_us;
   bool done = false;
   world.boot(other, [&](runtime::Environment& environment) { return coordinate(environment, coordinator, done); });
-  const Story whole = [&](TestBroker& broker) { return tell_story(broker, story); };
-  world.boot(server, [&](runtime::Environment& environment) { return tell(environment, whole, test_config(), done); });
+  const Scenario full_scenario = [&](TestBroker& broker) { return run_with_topics(broker, scenario); };
+  world.boot(server, [&](runtime::Environment& environment) {
+    return run_scenario(environment, full_scenario, test_config(), done);
+  });
   EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 
@@ -177,34 +180,34 @@ task<std::vector<ErrorCode>> produce(TestBroker& broker, std::vector<int32_t> pa
     data.records = Records(batch);
   }
   std::vector<ErrorCode> errors;
-  const auto response = co_await broker.ask<ProduceResponse>(request, version);
+  const auto response = co_await broker.send<ProduceResponse>(request, version);
   for (const auto& partition : response.responses.at(0).partition_responses) errors.push_back(partition.error_code);
   co_return errors;
 }
 
-task<ErrorCode> end_transaction(TestBroker& broker, std::string topic, int32_t partition, bool commits,
+task<ErrorCode> end_transaction(TestBroker& broker, std::string topic, int32_t partition, bool is_commit,
                                 int32_t coordinator_epoch = 0, int16_t epoch = 0) {
   WriteTxnMarkersRequest request;
   auto& marker = request.markers.emplace_back();
   marker.producer_id = producer;
   marker.producer_epoch = epoch;
-  marker.transaction_result = commits;
+  marker.transaction_result = is_commit;
   marker.coordinator_epoch = coordinator_epoch;
-  auto& named = marker.topics.emplace_back();
-  named.name = std::move(topic);
-  named.partition_indexes = {partition};
-  const auto response = co_await broker.ask<WriteTxnMarkersResponse>(request);
+  auto& marker_topic = marker.topics.emplace_back();
+  marker_topic.name = std::move(topic);
+  marker_topic.partition_indexes = {partition};
+  const auto response = co_await broker.send<WriteTxnMarkersResponse>(request);
   EXPECT_EQ(response.markers.at(0).producer_id, producer);
   co_return response.markers.at(0).topics.at(0).partitions.at(0).error_code;
 }
 
 using Errors = std::vector<ErrorCode>;
 
-task<void> markers_story(TestBroker& broker) {
+task<void> markers_scenario(TestBroker& broker) {
   EXPECT_EQ(co_await produce(broker, {0}, 0), Errors{ErrorCode::none});
-  EXPECT_EQ(co_await stable_end(broker, "t", 0), 0);
+  EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 0);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true), ErrorCode::none);
-  EXPECT_EQ(co_await stable_end(broker, "t", 0), 2) << "the record and the marker";
+  EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 2) << "the record and the marker";
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true), ErrorCode::none) << "the coordinator may retry";
 
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, -1), ErrorCode::transaction_coordinator_fenced);
@@ -216,14 +219,14 @@ task<void> markers_story(TestBroker& broker) {
   EXPECT_EQ(co_await end_transaction(broker, "none", 0, true), ErrorCode::unknown_topic_or_partition);
 }
 
-task<void> repeated_markers_story(TestBroker& broker) {
+task<void> repeated_markers_scenario(TestBroker& broker) {
   WriteTxnMarkersRequest request;
   for (const int32_t partition : {0, 1, 9}) {
     auto& marker = request.markers.emplace_back();
     marker.producer_id = producer;
     marker.topics.push_back({"t", {partition}});
   }
-  const auto response = co_await broker.ask<WriteTxnMarkersResponse>(request);
+  const auto response = co_await broker.send<WriteTxnMarkersResponse>(request);
   EXPECT_EQ(response.markers.size(), 1) << "an Apache Kafka coordinator reads only one entry per producer";
   Errors errors;
   for (const auto& topic : response.markers.at(0).topics) errors.push_back(topic.partitions.at(0).error_code);
@@ -231,35 +234,35 @@ task<void> repeated_markers_story(TestBroker& broker) {
 }
 TEST(Transactions, write_txn_markers_response_has_one_entry_per_producer) {
   Coordinator coordinator;
-  with_coordinator(coordinator, repeated_markers_story);
+  with_coordinator(coordinator, repeated_markers_scenario);
 }
 
 TEST(Transactions, last_stable_offset_advances_with_the_marker) {
   Coordinator coordinator;
-  with_coordinator(coordinator, markers_story);
+  with_coordinator(coordinator, markers_scenario);
 }
 
-task<void> verification_story(TestBroker& broker, Coordinator& coordinator) {
+task<void> verification_scenario(TestBroker& broker, Coordinator& coordinator) {
   EXPECT_EQ(co_await produce(broker, {0}, 0), Errors{ErrorCode::none});
   EXPECT_EQ(coordinator.requests, 1);
   EXPECT_EQ(co_await produce(broker, {0}, 1), Errors{ErrorCode::none});
   EXPECT_EQ(coordinator.requests, 1) << "the transaction is already ongoing in this partition";
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, false), ErrorCode::none);
 
-  coordinator.verdict = ErrorCode::transaction_abortable;
+  coordinator.error = ErrorCode::transaction_abortable;
   EXPECT_EQ(co_await produce(broker, {0, 1}, 2, 11), Errors(2, ErrorCode::transaction_abortable));
   EXPECT_EQ(co_await produce(broker, {0}, 2, 10), Errors{ErrorCode::invalid_txn_state});
-  coordinator.verdict = ErrorCode::concurrent_transactions;
+  coordinator.error = ErrorCode::concurrent_transactions;
   EXPECT_EQ(co_await produce(broker, {0}, 2, 11), Errors{ErrorCode::not_enough_replicas});
   EXPECT_EQ(co_await produce(broker, {0}, 2, 12), Errors{ErrorCode::concurrent_transactions});
-  EXPECT_EQ(co_await stable_end(broker, "t", 0), 3) << "a rejected batch was appended";
+  EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 3) << "a rejected batch was appended";
 }
 TEST(Transactions, the_first_batch_of_a_partition_is_verified) {
   Coordinator coordinator;
-  with_coordinator(coordinator, [&](TestBroker& broker) { return verification_story(broker, coordinator); });
+  with_coordinator(coordinator, [&](TestBroker& broker) { return verification_scenario(broker, coordinator); });
 }
 
-task<void> pipeline_story(TestBroker& broker) {
+task<void> pipeline_scenario(TestBroker& broker) {
   constexpr int32_t in_flight = 5;
   std::vector<Errors> errors(in_flight);
   const auto send = [&](int32_t sequence) -> task<void> {
@@ -277,7 +280,7 @@ task<void> pipeline_story(TestBroker& broker) {
 TEST(Transactions, batches_do_not_overtake_one_that_is_being_verified) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Coordinator coordinator{.delay_ms = 20};
-    with_coordinator(coordinator, pipeline_story, seed, 5000);
+    with_coordinator(coordinator, pipeline_scenario, seed, 5000);
   }
 }
 
@@ -290,7 +293,7 @@ task<ErrorCode> commit_offset(TestBroker& broker, int64_t offset) {
   auto& topic = request.topics.emplace_back();
   topic.name = "t";
   topic.partitions.emplace_back().committed_offset = offset;
-  const auto response = co_await broker.ask<TxnOffsetCommitResponse>(request, 4);
+  const auto response = co_await broker.send<TxnOffsetCommitResponse>(request, 4);
   co_return response.topics.at(0).partitions.at(0).error_code;
 }
 
@@ -302,11 +305,11 @@ task<OffsetFetchResponse::OffsetFetchResponsePartitions> fetch_offset(TestBroker
   auto& topic = group.topics.emplace().emplace_back();
   topic.name = "t";
   topic.partition_indexes = {0};
-  const auto response = co_await broker.ask<OffsetFetchResponse>(request, 9);
+  const auto response = co_await broker.send<OffsetFetchResponse>(request, 9);
   co_return response.groups.at(0).topics.at(0).partitions.at(0);
 }
 
-task<void> offsets_story(TestBroker& broker) {
+task<void> offsets_scenario(TestBroker& broker) {
   EXPECT_EQ(co_await commit_offset(broker, 7), ErrorCode::none);
   EXPECT_EQ((co_await fetch_offset(broker)).error_code, ErrorCode::unstable_offset_commit);
   EXPECT_EQ(co_await end_transaction(broker, "__consumer_offsets", 0, true), ErrorCode::none);
@@ -320,35 +323,35 @@ task<void> offsets_story(TestBroker& broker) {
 }
 TEST(Transactions, offsets_take_effect_with_the_marker) {
   Coordinator coordinator;
-  with_coordinator(coordinator, offsets_story);
+  with_coordinator(coordinator, offsets_scenario);
   EXPECT_EQ(coordinator.requests, 2);
 }
 
 // This node coordinates a transaction in a partition of broker 2, which is not running.
-task<void> unmarked_story(TestBroker& broker) {
+task<void> unwritable_marker_scenario(TestBroker& broker) {
   co_await register_coordinator(broker.broker());
   co_await make_topic(broker, "__transaction_state", {1});
   co_await make_topic(broker, "t", {2});
   InitProducerIdRequest init;
   init.transactional_id = "tx";
   init.transaction_timeout_ms = 60'000;
-  InitProducerIdResponse self;
+  InitProducerIdResponse init_response;
   do {
     co_await runtime::sleep_ms(20);
-    self = co_await broker.ask<InitProducerIdResponse>(init, 5);
-  } while (self.error_code != ErrorCode::none);
+    init_response = co_await broker.send<InitProducerIdResponse>(init, 5);
+  } while (init_response.error_code != ErrorCode::none);
   AddPartitionsToTxnRequest add;
   add.v3_and_below_transactional_id = "tx";
-  add.v3_and_below_producer_id = self.producer_id;
-  add.v3_and_below_producer_epoch = self.producer_epoch;
+  add.v3_and_below_producer_id = init_response.producer_id;
+  add.v3_and_below_producer_epoch = init_response.producer_epoch;
   add.v3_and_below_topics = {{"t", {0}}};
-  (void)co_await broker.ask<AddPartitionsToTxnResponse>(add, 3);
+  (void)co_await broker.send<AddPartitionsToTxnResponse>(add, 3);
   EndTxnRequest end;
   end.transactional_id = "tx";
-  end.producer_id = self.producer_id;
-  end.producer_epoch = self.producer_epoch;
+  end.producer_id = init_response.producer_id;
+  end.producer_epoch = init_response.producer_epoch;
   end.committed = true;
-  EXPECT_EQ((co_await broker.ask<EndTxnResponse>(end, 4)).error_code, ErrorCode::none);
+  EXPECT_EQ((co_await broker.send<EndTxnResponse>(end, 4)).error_code, ErrorCode::none);
   co_await runtime::sleep_ms(200);
 }
 TEST(Transactions, node_shuts_down_while_markers_cannot_be_written) {
@@ -356,26 +359,28 @@ TEST(Transactions, node_shuts_down_while_markers_cannot_be_written) {
   runtime::simulated::Node& server = world.add_node("10.0.0.1", 2);
   world.add_node("10.0.0.2", 1);
   bool done = false;
-  const Story story = unmarked_story;
-  world.boot(server, [&](runtime::Environment& environment) { return tell(environment, story, test_config(), done); });
+  const Scenario scenario = unwritable_marker_scenario;
+  world.boot(server, [&](runtime::Environment& environment) {
+    return run_scenario(environment, scenario, test_config(), done);
+  });
   EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 
-task<void> places_story(TestBroker& broker) {
+task<void> find_coordinator_scenario(TestBroker& broker) {
   FindCoordinatorRequest request;
   request.key_type = 1;
   request.coordinator_keys = {"tx"};
-  const auto of_transaction = co_await broker.ask<FindCoordinatorResponse>(request);
-  EXPECT_EQ(of_transaction.coordinators.at(0).node_id, 2);
-  EXPECT_EQ(of_transaction.coordinators.at(0).host, "10.0.0.2");
+  const auto txn_response = co_await broker.send<FindCoordinatorResponse>(request);
+  EXPECT_EQ(txn_response.coordinators.at(0).node_id, 2);
+  EXPECT_EQ(txn_response.coordinators.at(0).host, "10.0.0.2");
   request.key_type = 0;
-  const auto of_group = co_await broker.ask<FindCoordinatorResponse>(request);
-  EXPECT_EQ(of_group.coordinators.at(0).node_id, 1);
-  EXPECT_EQ(of_group.coordinators.at(0).host, "10.0.0.1");
+  const auto group_response = co_await broker.send<FindCoordinatorResponse>(request);
+  EXPECT_EQ(group_response.coordinators.at(0).node_id, 1);
+  EXPECT_EQ(group_response.coordinators.at(0).host, "10.0.0.1");
 }
 TEST(Transactions, find_coordinator_returns_transaction_and_group_coordinators) {
   Coordinator coordinator;
-  with_coordinator(coordinator, places_story);
+  with_coordinator(coordinator, find_coordinator_scenario);
 }
 
 }  // namespace

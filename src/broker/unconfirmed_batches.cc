@@ -6,7 +6,7 @@ namespace moldau::broker {
 
 using protocol::ErrorCode;
 
-static bool is_temporary_rejection(ErrorCode error) {
+static bool is_retriable_rejection(ErrorCode error) {
   return error == ErrorCode::not_leader_or_follower || error == ErrorCode::not_enough_replicas ||
          error == ErrorCode::kafka_storage_error || error == ErrorCode::unknown_topic_or_partition ||
          error == ErrorCode::unknown_topic_id;
@@ -14,19 +14,19 @@ static bool is_temporary_rejection(ErrorCode error) {
 
 ErrorCode UnconfirmedBatches::complete(Key key, int32_t first_sequence, ErrorCode error, int64_t now_us) {
   constexpr int8_t max_in_flight = 5;  // the limit for idempotent producers
-  if (is_temporary_rejection(error) && !MOLDAU_MUTANT("gap-after-rejection-reported")) {
-    (void)arrive(key, first_sequence, now_us);  // an earlier batch may have been confirmed meanwhile
-    first_.at(key).rejection = {first_sequence, error, max_in_flight};
+  if (is_retriable_rejection(error) && !MOLDAU_MUTANT("gap-after-rejection-reported")) {
+    (void)track(key, first_sequence, now_us);  // an earlier batch may have been confirmed meanwhile
+    oldest_.at(key).rejection = {first_sequence, error, max_in_flight};
   }
-  const auto found = first_.find(key);
-  if (found == first_.end()) return error;
+  const auto found = oldest_.find(key);
+  if (found == oldest_.end()) return error;
   Rejection& rejection = found->second.rejection;
   if (error == ErrorCode::out_of_order_sequence_number && first_sequence > rejection.sequence &&
       rejection.in_flight > 0) {
     --rejection.in_flight;
     return rejection.error;
   }
-  if (error == ErrorCode::none && first_sequence >= rejection.sequence) first_.erase(found);
+  if (error == ErrorCode::none && first_sequence >= rejection.sequence) oldest_.erase(found);
   return error;
 }
 

@@ -26,16 +26,16 @@ class UnconfirmedBatches {
   using Key = uint64_t;
 
   // Records an incoming batch. Returns whether an earlier batch with the same key is unconfirmed.
-  [[nodiscard]] bool arrive(Key key, int32_t first_sequence, int64_t now_us) {
-    if (now_us >= forget_us_ || first_.size() >= max_keys) forget_old(now_us);
-    First& first = first_.try_emplace(key, First{first_sequence, now_us}).first->second;
+  [[nodiscard]] bool track(Key key, int32_t first_sequence, int64_t now_us) {
+    if (now_us >= next_expiry_us_ || oldest_.size() >= max_keys) expire_entries(now_us);
+    OldestBatch& first = oldest_.try_emplace(key, OldestBatch{first_sequence, now_us}).first->second;
     if (first_sequence <= first.sequence) {
       first.sequence = first_sequence;
       first.arrived_us = now_us;
     }
     return first_sequence > first.sequence;
   }
-  [[nodiscard]] size_t size_bytes() const { return first_.size() * 80; }
+  [[nodiscard]] size_t size_bytes() const { return oldest_.size() * 80; }
   // Records the result of a batch and returns the error code for its response.
   [[nodiscard]] protocol::ErrorCode complete(Key key, int32_t first_sequence, protocol::ErrorCode error,
                                              int64_t now_us);
@@ -43,7 +43,7 @@ class UnconfirmedBatches {
  private:
   static constexpr size_t max_keys = 10'000;
   // Longer than client request timeouts. After this time, the batch may have been retried on another leader.
-  static constexpr int64_t kept_us = 60'000'000;
+  static constexpr int64_t retention_us = 60'000'000;
 
   // The last batch that got a retriable error.
   struct Rejection {
@@ -51,20 +51,20 @@ class UnconfirmedBatches {
     protocol::ErrorCode error = protocol::ErrorCode::none;
     int8_t in_flight = 0;  // batches that may have been sent before the producer saw the error
   };
-  struct First {
+  struct OldestBatch {
     int32_t sequence;
     int64_t arrived_us;
     Rejection rejection;
   };
 
-  void forget_old(int64_t now_us) {
-    std::erase_if(first_, [now_us](const auto& one) { return now_us - one.second.arrived_us > kept_us; });
-    if (first_.size() >= max_keys * 3 / 4) first_.clear();
-    forget_us_ = now_us + kept_us;
+  void expire_entries(int64_t now_us) {
+    std::erase_if(oldest_, [now_us](const auto& entry) { return now_us - entry.second.arrived_us > retention_us; });
+    if (oldest_.size() >= max_keys * 3 / 4) oldest_.clear();
+    next_expiry_us_ = now_us + retention_us;
   }
 
-  std::map<Key, First> first_;
-  int64_t forget_us_ = 0;
+  std::map<Key, OldestBatch> oldest_;
+  int64_t next_expiry_us_ = 0;
 };
 
 }  // namespace moldau::broker

@@ -18,13 +18,13 @@ static task<ExitCode> add_acls(const Context& context, std::vector<client::Acl> 
 }
 
 void add_acl_add(Command acl, Context& context) {
-  auto choice = std::make_shared<AclChoice>();
+  auto options = std::make_shared<AclOptions>();
   Command command = acl.add_command("add", "Add allow or deny ACLs");
-  add_acl_options(command, *choice);
-  command.runs([choice, &context] {
-    const auto acls = acls_of(*choice);
+  add_acl_options(command, *options);
+  command.set_handler([options, &context] {
+    const auto acls = acls_of(*options);
     if (!acls) {
-      complain(context, acls.error().message, acls.error().advice);
+      print_error(context, acls.error().message, acls.error().advice);
       return ExitCode::usage;
     }
     return run_with_cluster(context, [&](client::Cluster& cluster) { return add_acls(context, *acls, cluster); });

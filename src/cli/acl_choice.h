@@ -10,7 +10,7 @@
 
 namespace moldau::cli {
 
-struct AclChoice {
+struct AclOptions {
   std::string principal;  // a username, or TYPE:NAME
   std::vector<std::string> operations;
   std::vector<std::string> topics;
@@ -19,23 +19,23 @@ struct AclChoice {
   bool is_cluster = false;
   bool is_prefix = false;
   std::vector<std::string> hosts;
-  bool denies = false;
+  bool is_deny = false;
   bool is_producer = false;
   bool is_consumer = false;
 };
 
 // Declares the options shared by both commands.
-void add_acl_options(Command command, AclChoice& choice);
+void add_acl_options(Command command, AclOptions& options);
 
 // Adds the "User:" prefix to a name without a principal type.
 [[nodiscard]] std::string principal_of(const std::string& text);
 
-struct AclProblem {
+struct AclOptionsError {
   std::string message;
   std::string advice;
 };
-[[nodiscard]] result<std::vector<client::Acl>, AclProblem> acls_of(const AclChoice& choice);
+[[nodiscard]] result<std::vector<client::Acl>, AclOptionsError> acls_of(const AclOptions& options);
 // Filters for the ACLs to remove. Without operations, they match all of the principal's ACLs on the resources.
-[[nodiscard]] result<std::vector<client::AclFilter>, AclProblem> filters_of(const AclChoice& choice);
+[[nodiscard]] result<std::vector<client::AclFilter>, AclOptionsError> filters_of(const AclOptions& options);
 
 }  // namespace moldau::cli

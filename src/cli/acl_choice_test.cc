@@ -9,8 +9,8 @@ namespace {
 
 using ::testing::HasSubstr;
 
-std::string table_of(const AclChoice& choice) {
-  const auto acls = acls_of(choice);
+std::string table_of(const AclOptions& options) {
+  const auto acls = acls_of(options);
   return acls ? acls_table(*acls) : acls.error().message + ". " + acls.error().advice;
 }
 
@@ -43,15 +43,15 @@ TEST(AclOptions, reports_invalid_options) {
 }
 
 TEST(AclOptions, rejects_invalid_resource_names) {
-  const auto of_topic = [](std::string name, bool is_prefix = false) {
+  const auto table_for_topic = [](std::string name, bool is_prefix = false) {
     return table_of({.principal = "ann", .operations = {"read"}, .topics = {std::move(name)}, .is_prefix = is_prefix});
   };
-  EXPECT_THAT(of_topic("a b"), HasSubstr("invalid topic name 'a b'"));
-  EXPECT_THAT(of_topic("orders*"), HasSubstr("--prefix"));
-  EXPECT_THAT(of_topic(""), HasSubstr("is empty"));
-  EXPECT_THAT(of_topic("*", true), HasSubstr("Omit --prefix"));
-  for (const char* good : {"a-b_c.D9", "*"}) EXPECT_THAT(of_topic(good), HasSubstr("literal")) << good;
-  EXPECT_THAT(of_topic(".", true), HasSubstr("prefix"));
+  EXPECT_THAT(table_for_topic("a b"), HasSubstr("invalid topic name 'a b'"));
+  EXPECT_THAT(table_for_topic("orders*"), HasSubstr("--prefix"));
+  EXPECT_THAT(table_for_topic(""), HasSubstr("is empty"));
+  EXPECT_THAT(table_for_topic("*", true), HasSubstr("Omit --prefix"));
+  for (const char* good : {"a-b_c.D9", "*"}) EXPECT_THAT(table_for_topic(good), HasSubstr("literal")) << good;
+  EXPECT_THAT(table_for_topic(".", true), HasSubstr("prefix"));
   EXPECT_THAT(table_of({.principal = "ann", .operations = {"read"}, .groups = {"a b"}}), HasSubstr("literal"));
   EXPECT_TRUE(filters_of({.principal = "ann", .topics = {"a b"}})) << "such ACLs can be removed";
 }

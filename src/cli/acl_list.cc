@@ -20,13 +20,13 @@ struct AclListOptions {
 };
 
 // For a named resource, lists every ACL that applies to it, including prefixed and wildcard ACLs.
-std::vector<client::AclFilter> chosen(const AclListOptions& options) {
-  client::AclFilter every = client::every_acl();
-  if (!options.principal.empty()) every.principal_filter = principal_of(options.principal);
+std::vector<client::AclFilter> acl_list_filters(const AclListOptions& options) {
+  client::AclFilter base_filter = client::any_acl_filter();
+  if (!options.principal.empty()) base_filter.principal_filter = principal_of(options.principal);
   std::vector<client::AclFilter> filters;
   const auto add = [&](security::ResourceType type, std::string_view name) {
     if (name.empty()) return;
-    client::AclFilter filter = every;
+    client::AclFilter filter = base_filter;
     filter.resource_type_filter = static_cast<int8_t>(type);
     filter.resource_name_filter = name;
     filter.pattern_type_filter = static_cast<int8_t>(metadata::AclPattern::match);
@@ -36,7 +36,7 @@ std::vector<client::AclFilter> chosen(const AclListOptions& options) {
   add(security::ResourceType::group, options.group);
   add(security::ResourceType::transactional_id, options.transactional_id);
   if (options.is_cluster) add(security::ResourceType::cluster, security::cluster_name);
-  if (filters.empty()) filters.push_back(std::move(every));
+  if (filters.empty()) filters.push_back(std::move(base_filter));
   return filters;
 }
 
@@ -66,9 +66,9 @@ void add_acl_list(Command acl, Context& context) {
   command.add_option("--group", options->group, "ACLs that apply to this group");
   command.add_option("--transactional-id", options->transactional_id, "ACLs that apply to this transactional id");
   command.add_flag("--cluster", options->is_cluster, "ACLs that apply to the cluster resource");
-  command.runs([options, &context] {
-    return run_with_cluster(context,
-                            [&](client::Cluster& cluster) { return list_acls(context, chosen(*options), cluster); });
+  command.set_handler([options, &context] {
+    return run_with_cluster(
+        context, [&](client::Cluster& cluster) { return list_acls(context, acl_list_filters(*options), cluster); });
   });
 }
 

@@ -11,12 +11,12 @@ namespace moldau::cli {
 
 namespace {
 
-struct AclWords {
-  explicit AclWords(const client::Acl& acl)
-      : type(metadata::name_of_term(metadata::acl_resource_types(), acl.resource_type)),
+struct AclLabels {
+  explicit AclLabels(const client::Acl& acl)
+      : type(metadata::acl_code_name(metadata::acl_resource_types(), acl.resource_type)),
         pattern(acl.resource_pattern_type == static_cast<int8_t>(metadata::AclPattern::prefixed) ? "prefix"
                                                                                                  : "literal"),
-        operation(metadata::name_of_term(metadata::acl_operations(), acl.operation)),
+        operation(metadata::acl_code_name(metadata::acl_operations(), acl.operation)),
         permission(acl.permission_type == static_cast<int8_t>(metadata::AclPermission::deny) ? "deny" : "allow") {}
   std::string type;
   std::string pattern;
@@ -29,13 +29,13 @@ struct AclWords {
 boost::json::array acls_json(const std::vector<client::Acl>& acls) {
   boost::json::array json;
   for (const client::Acl& acl : acls) {
-    const AclWords words(acl);
+    const AclLabels labels(acl);
     json.push_back(boost::json::object{{"principal", acl.principal},
-                                       {"permission", words.permission},
-                                       {"operation", words.operation},
-                                       {"resource_type", words.type},
+                                       {"permission", labels.permission},
+                                       {"operation", labels.operation},
+                                       {"resource_type", labels.type},
                                        {"resource", acl.resource_name},
-                                       {"pattern", words.pattern},
+                                       {"pattern", labels.pattern},
                                        {"host", acl.host}});
   }
   return json;
@@ -48,9 +48,9 @@ std::string acls_table(std::vector<client::Acl> acls) {
   });
   Table table({{"RESOURCE"}, {"NAME"}, {"PATTERN"}, {"PRINCIPAL"}, {"PERMISSION"}, {"OPERATION"}, {"HOST"}});
   for (const client::Acl& acl : acls) {
-    const AclWords words(acl);
+    const AclLabels labels(acl);
     table.add(
-        {words.type, acl.resource_name, words.pattern, acl.principal, words.permission, words.operation, acl.host});
+        {labels.type, acl.resource_name, labels.pattern, acl.principal, labels.permission, labels.operation, acl.host});
   }
   return table.to_string();
 }

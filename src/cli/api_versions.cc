@@ -94,7 +94,7 @@ void add_api_versions(Command app, Context& context) {
   auto only_differences = std::make_shared<bool>(false);
   Command command = app.add_command("api-versions", "Compare a broker's APIs with those of Apache Kafka 4.4");
   command.add_flag("--differences", *only_differences, "Show only the differences");
-  command.runs([only_differences, &context] {
+  command.set_handler([only_differences, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return show(context, *only_differences, cluster); });
   });

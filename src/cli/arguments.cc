@@ -14,7 +14,7 @@ Argument Argument::required() {
   return *this;
 }
 
-Argument Argument::shows_default() {
+Argument Argument::show_default() {
   option_->capture_default_str();
   return *this;
 }
@@ -24,7 +24,7 @@ Argument Argument::from_environment(std::string_view variable) {
   return *this;
 }
 
-Argument Argument::not_negative() {
+Argument Argument::non_negative() {
   option_->check(CLI::NonNegativeNumber);
   return *this;
 }
@@ -34,15 +34,15 @@ Argument Argument::positive() {
   return *this;
 }
 
-Argument Argument::between(int lowest, int highest) {
-  option_->check(CLI::Range(lowest, highest));
+Argument Argument::between(int min, int max) {
+  option_->check(CLI::Range(min, max));
   return *this;
 }
 
-Argument Argument::one_of(std::vector<std::string> words) {
-  option_->check([words = std::move(words)](const std::string& given) {
-    if (std::ranges::find(words, given) != words.end()) return std::string();
-    return fmt::format("invalid value '{}'; expected one of {}", given, fmt::join(words, ", "));
+Argument Argument::one_of(std::vector<std::string> choices) {
+  option_->check([choices = std::move(choices)](const std::string& value) {
+    if (std::ranges::find(choices, value) != choices.end()) return std::string();
+    return fmt::format("invalid value '{}'; expected one of {}", value, fmt::join(choices, ", "));
   });
   return *this;
 }
@@ -93,8 +93,8 @@ void Command::add_flag(std::string_view names, bool& is_set, std::string_view de
   app_->add_flag(std::string(names), is_set, std::string(description));
 }
 
-void Command::runs(Work work) {
-  app_->callback([work = std::move(work), chosen = chosen_] { *chosen = work; });
+void Command::set_handler(CommandHandler handler) {
+  app_->callback([handler = std::move(handler), chosen = chosen_] { *chosen = handler; });
 }
 
 CommandLine::CommandLine(const Program& program)
@@ -105,15 +105,15 @@ CommandLine::CommandLine(const Program& program)
 
 CommandLine::~CommandLine() = default;
 
-result<Work, Misread> CommandLine::read(int argc, const char* const* argv) {
+result<CommandHandler, UsageError> CommandLine::parse(int argc, const char* const* argv) {
   app_->footer(footer_);
   try {
     app_->parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() != static_cast<int>(CLI::ExitCodes::Success))
-      return fail(misread_of(error, *app_, {argv, argv + argc}));
+      return fail(to_usage_error(error, *app_, {argv, argv + argc}));
     app_->exit(error);  // prints the --help or --version output
-    return Work();
+    return CommandHandler();
   }
   return chosen_;
 }

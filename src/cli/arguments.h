@@ -32,12 +32,12 @@ class Argument {
   explicit Argument(CLI::Option& option) : option_(&option) {}
 
   Argument required();
-  Argument shows_default();  // --help shows the variable's value at the time of this call
+  Argument show_default();  // --help shows the variable's value at the time of this call
   Argument from_environment(std::string_view variable);
-  Argument not_negative();
+  Argument non_negative();
   Argument positive();
-  Argument between(int lowest, int highest);
-  Argument one_of(std::vector<std::string> words);
+  Argument between(int min, int max);
+  Argument one_of(std::vector<std::string> choices);
 
   // Whether it was set on the command line or in the environment. Valid after parsing.
   [[nodiscard]] bool is_given() const;
@@ -47,11 +47,11 @@ class Argument {
 };
 
 // Runs the chosen command.
-using Work = std::function<ExitCode()>;
+using CommandHandler = std::function<ExitCode()>;
 
 class Command {
  public:
-  Command(CLI::App& app, Work& chosen) : app_(&app), chosen_(&chosen) {}
+  Command(CLI::App& app, CommandHandler& chosen) : app_(&app), chosen_(&chosen) {}
 
   // Adds a subcommand, and makes choosing a subcommand mandatory.
   Command add_command(std::string_view name, std::string_view description);
@@ -66,11 +66,11 @@ class Command {
   Argument add_option(std::string_view names, double& value, std::string_view description);
   void add_flag(std::string_view names, bool& is_set, std::string_view description);
 
-  void runs(Work work);
+  void set_handler(CommandHandler handler);
 
  private:
   CLI::App* app_;
-  Work* chosen_;
+  CommandHandler* chosen_;
 };
 
 // Parses the command line of a program. The root's options are also accepted after any subcommand.
@@ -93,12 +93,12 @@ class CommandLine {
 
   // Returns the function that runs the chosen command, or a usage error. The function is empty for --help and
   // --version, which are handled here.
-  [[nodiscard]] result<Work, Misread> read(int argc, const char* const* argv);
+  [[nodiscard]] result<CommandHandler, UsageError> parse(int argc, const char* const* argv);
 
  private:
   std::unique_ptr<CLI::App> app_;
   std::string footer_;
-  Work chosen_;
+  CommandHandler chosen_;
 };
 
 }  // namespace moldau::cli

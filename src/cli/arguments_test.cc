@@ -22,24 +22,26 @@ class Arguments : public ::testing::Test {
  protected:
   Arguments() {
     Command root = line.root();
-    root.add_option("-a,--at", at, "Where").from_environment("MOLDAU_TEST_AT").shows_default();
+    root.add_option("-a,--at", at, "Where").from_environment("MOLDAU_TEST_AT").show_default();
     Command copy = root.add_command("copy", "Copy files");
     copy.add_option("from", from, "The files").required();
-    const Argument limit = copy.add_option("-n,--limit", limit_bytes, "At most").not_negative();
-    copy.add_option("--how", how, "In which way").one_of({"slow", "fast"}).shows_default();
+    const Argument limit = copy.add_option("-n,--limit", limit_bytes, "At most").non_negative();
+    copy.add_option("--how", how, "In which way").one_of({"slow", "fast"}).show_default();
     copy.add_option("--parts", parts, "How many").between(1, 9);
     copy.add_option("--rate", rate, "How fast").positive();
     copy.add_flag("-v,--verbose", is_verbose, "Say more");
-    copy.runs([this, limit] {
+    copy.set_handler([this, limit] {
       is_limit_given = limit.is_given();
       return ExitCode::ok;
     });
-    root.add_command("list", "List things").add_command("all", "All of them").runs([] { return ExitCode::damaged; });
+    root.add_command("list", "List things").add_command("all", "All of them").set_handler([] {
+      return ExitCode::corrupt;
+    });
   }
 
-  result<Work, Misread> read(std::vector<const char*> words) {
-    words.insert(words.begin(), "p");
-    return line.read(static_cast<int>(words.size()), words.data());
+  result<CommandHandler, UsageError> parse(std::vector<const char*> args) {
+    args.insert(args.begin(), "p");
+    return line.parse(static_cast<int>(args.size()), args.data());
   }
 
   CommandLine line{
@@ -55,10 +57,10 @@ class Arguments : public ::testing::Test {
 };
 
 TEST_F(Arguments, parsing_returns_the_chosen_command_without_running_it) {
-  const auto work = read({"copy", "x", "y", "-n", "0", "--how=fast", "--parts", "9", "--rate", "0.5", "-v"});
-  ASSERT_TRUE(work);
+  const auto handler = parse({"copy", "x", "y", "-n", "0", "--how=fast", "--parts", "9", "--rate", "0.5", "-v"});
+  ASSERT_TRUE(handler);
   EXPECT_FALSE(is_limit_given);
-  EXPECT_EQ((*work)(), ExitCode::ok);
+  EXPECT_EQ((*handler)(), ExitCode::ok);
   EXPECT_EQ(is_limit_given, true);
   EXPECT_THAT(from, ElementsAre("x", "y"));
   EXPECT_EQ(limit_bytes, 0);
@@ -69,35 +71,35 @@ TEST_F(Arguments, parsing_returns_the_chosen_command_without_running_it) {
 }
 
 TEST_F(Arguments, is_given_is_false_for_an_omitted_option) {
-  const auto work = read({"copy", "x"});
-  ASSERT_TRUE(work);
-  EXPECT_EQ((*work)(), ExitCode::ok);
+  const auto handler = parse({"copy", "x"});
+  ASSERT_TRUE(handler);
+  EXPECT_EQ((*handler)(), ExitCode::ok);
   EXPECT_EQ(is_limit_given, false);
   EXPECT_EQ(how, "slow");
 }
 
 TEST_F(Arguments, global_options_are_accepted_after_any_subcommand) {
-  const auto work = read({"list", "all", "--at", "there"});
-  ASSERT_TRUE(work);
-  EXPECT_EQ((*work)(), ExitCode::damaged);
+  const auto handler = parse({"list", "all", "--at", "there"});
+  ASSERT_TRUE(handler);
+  EXPECT_EQ((*handler)(), ExitCode::corrupt);
   EXPECT_EQ(at, "there");
 }
 
 TEST_F(Arguments, omitted_option_falls_back_to_the_environment) {
   ::setenv("MOLDAU_TEST_AT", "outside", 1);
-  EXPECT_TRUE(read({"list", "all"}));
+  EXPECT_TRUE(parse({"list", "all"}));
   EXPECT_EQ(at, "outside");
-  EXPECT_TRUE(read({"list", "all", "-a", "there"}));
+  EXPECT_TRUE(parse({"list", "all", "-a", "there"}));
   EXPECT_EQ(at, "there");
   ::unsetenv("MOLDAU_TEST_AT");
 }
 
 TEST_F(Arguments, an_error_names_the_command_and_the_argument) {
-  const auto expect = [this](std::vector<const char*> words, const char* message, const char* command) {
-    const auto work = read(std::move(words));
-    ASSERT_FALSE(work);
-    EXPECT_EQ(work.error().message, message);
-    EXPECT_EQ(work.error().command, command);
+  const auto expect = [this](std::vector<const char*> args, const char* message, const char* command) {
+    const auto handler = parse(std::move(args));
+    ASSERT_FALSE(handler);
+    EXPECT_EQ(handler.error().message, message);
+    EXPECT_EQ(handler.error().command, command);
   };
   expect({}, "missing command; available: copy, list", "p");
   expect({"list"}, "list: missing command; available: all", "p list");
@@ -110,16 +112,16 @@ TEST_F(Arguments, an_error_names_the_command_and_the_argument) {
 }
 
 TEST_F(Arguments, help_and_version_do_not_run_a_command) {
-  for (const auto& [words, said] :
+  for (const auto& [args, expected] :
        {std::pair{std::vector<const char*>{"--help"}, "-a,--at TEXT=here (Env:MOLDAU_TEST_AT)"},
         {{"--help"}, "The end."},
         {{"copy", "--help"}, "See p."},
         {{"--version"}, "p 1.2\n"}}) {
     testing::internal::CaptureStdout();
-    const auto work = read(words);
-    EXPECT_THAT(testing::internal::GetCapturedStdout(), HasSubstr(said));
-    ASSERT_TRUE(work);
-    EXPECT_FALSE(*work);
+    const auto handler = parse(args);
+    EXPECT_THAT(testing::internal::GetCapturedStdout(), HasSubstr(expected));
+    ASSERT_TRUE(handler);
+    EXPECT_FALSE(*handler);
   }
   EXPECT_THAT(from, IsEmpty());
 }

@@ -20,47 +20,47 @@ namespace {
 
 namespace fs = std::filesystem;
 
-struct CertificateChoice {
+struct CertificateCommandOptions {
   std::string name;
   std::vector<std::string> hosts;
-  std::string folder = "moldau-secure";
+  std::string directory = "moldau-secure";
 };
 
 // Whether it is usable as a subject alternative name: a hostname, possibly with a wildcard, or an IP address.
 bool is_host(std::string_view text) {
-  constexpr std::string_view others = "-._:*";
+  constexpr std::string_view punctuation = "-._:*";
   return !text.empty() && text.size() <= 253 && std::ranges::all_of(text, [&](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || others.contains(c);
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.contains(c);
   });
 }
 
-ExitCode issue(const Context& context, const CertificateChoice& choice) {
-  const auto refuse = [&context](const std::string& problem, const std::string& advice) {
-    complain(context, problem, advice);
+ExitCode issue(const Context& context, const CertificateCommandOptions& options) {
+  const auto reject = [&context](const std::string& problem, const std::string& advice) {
+    print_error(context, problem, advice);
     return ExitCode::failed;
   };
-  constexpr size_t longest_common_name = 64;
-  if (choice.name == "ca" || choice.name == "ca.key" || !is_host(choice.name) ||
-      choice.name.size() > longest_common_name)
-    return refuse(fmt::format("invalid node name '{}'", printable(choice.name)),
+  constexpr size_t max_common_name_length = 64;
+  if (options.name == "ca" || options.name == "ca.key" || !is_host(options.name) ||
+      options.name.size() > max_common_name_length)
+    return reject(fmt::format("invalid node name '{}'", printable(options.name)),
                   "Use the machine's hostname, with at most 64 letters, digits, dots and hyphens");
-  for (const std::string& host : choice.hosts)
+  for (const std::string& host : options.hosts)
     if (!is_host(host))
-      return refuse(fmt::format("'{}' is not a hostname or IP address", printable(host)),
+      return reject(fmt::format("'{}' is not a hostname or IP address", printable(host)),
                     "Pass each one separately: --host broker2.example.com --host 10.0.0.2");
   std::error_code error;
-  if (!fs::exists(choice.folder, error))
-    return refuse(fmt::format("directory {} does not exist", choice.folder),
+  if (!fs::exists(options.directory, error))
+    return reject(fmt::format("directory {} does not exist", options.directory),
                   "Specify the directory that moldau server --secure created, or create a new one: --folder DIR");
-  if (!fs::exists(fs::path(choice.folder) / "ca.key.pem", error)) {
-    if (fs::exists(fs::path(choice.folder) / "ca.pem", error))
-      return refuse(fmt::format("{} has a CA certificate but not the CA's private key, ca.key.pem", choice.folder),
+  if (!fs::exists(fs::path(options.directory) / "ca.key.pem", error)) {
+    if (fs::exists(fs::path(options.directory) / "ca.pem", error))
+      return reject(fmt::format("{} has a CA certificate but not the CA's private key, ca.key.pem", options.directory),
                     "Run this on the machine where the CA was created, or ask the CA's administrator");
-    if (const auto made = make_authority(choice.folder, choice.name); !made) return refuse(made.error(), {});
+    if (const auto created = create_ca(options.directory, options.name); !created) return reject(created.error(), {});
   }
-  const auto hosts = issue_node_certificate(choice.folder, choice.name, choice.hosts);
-  if (!hosts) return refuse(hosts.error(), {});
-  const std::string path = fs::path(choice.folder) / (choice.name + ".pem");
+  const auto hosts = issue_node_certificate(options.directory, options.name, options.hosts);
+  if (!hosts) return reject(hosts.error(), {});
+  const std::string path = fs::path(options.directory) / (options.name + ".pem");
   if (context.is_json)
     print_json(boost::json::object{{"file", path}, {"hosts", boost::json::array(hosts->begin(), hosts->end())}});
   else
@@ -73,16 +73,16 @@ ExitCode issue(const Context& context, const CertificateChoice& choice) {
 }  // namespace
 
 void add_certificate(Command app, Context& context) {
-  const auto choice = std::make_shared<CertificateChoice>();
+  const auto options = std::make_shared<CertificateCommandOptions>();
   Command command = app.add_command("certificate", "Create or renew a node's TLS certificate");
-  command.add_option("name", choice->name, "Node name; the certificate is written to NAME.pem").required();
+  command.add_option("name", options->name, "Node name; the certificate is written to NAME.pem").required();
   command.add_option(
-      "--host", choice->hosts,
+      "--host", options->hosts,
       "A hostname or IP address of the node; may be repeated (default: those of the existing certificate, or NAME)");
   command.add_option(
-      "--folder", choice->folder,
+      "--folder", options->directory,
       "Directory of the signing CA (ca.pem and ca.key.pem); the CA is created if missing (default: moldau-secure)");
-  command.runs([choice, &context] { return issue(context, *choice); });
+  command.set_handler([options, &context] { return issue(context, *options); });
 }
 
 }  // namespace moldau::cli

@@ -160,7 +160,7 @@ constexpr std::string_view client_keys[] = {"acks",
                                             "value.serializer"};
 
 // librdkafka keys and their Java client equivalents.
-constexpr std::pair<std::string_view, std::string_view> foreign_keys[] = {
+constexpr std::pair<std::string_view, std::string_view> librdkafka_keys[] = {
     {"metadata.broker.list", "bootstrap.servers"},  {"sasl.mechanisms", "sasl.mechanism"},
     {"sasl.password", "sasl.jaas.config"},          {"sasl.username", "sasl.jaas.config"},
     {"ssl.ca.location", "ssl.truststore.location"}, {"ssl.certificate.location", "ssl.keystore.location"},
@@ -169,14 +169,14 @@ constexpr std::pair<std::string_view, std::string_view> foreign_keys[] = {
 
 }  // namespace
 
-std::optional<std::string> find_fault_with_client_key(std::string_view key) {
+std::optional<std::string> check_client_key(std::string_view key) {
   if (std::ranges::binary_search(client_keys, key) || key.starts_with("metrics.context.")) return std::nullopt;
-  const auto foreign = std::ranges::find(foreign_keys, key, &std::pair<std::string_view, std::string_view>::first);
+  const auto alias = std::ranges::find(librdkafka_keys, key, &std::pair<std::string_view, std::string_view>::first);
   metadata::NearestName nearest(key);
   for (const std::string_view known : client_keys) nearest.consider(known);
-  const std::string_view meant = foreign != std::end(foreign_keys) ? foreign->second : nearest.get();
-  return meant.empty() ? fmt::format("unknown setting '{}'", key)
-                       : fmt::format("unknown setting '{}'; did you mean '{}'?", key, meant);
+  const std::string_view suggestion = alias != std::end(librdkafka_keys) ? alias->second : nearest.get();
+  return suggestion.empty() ? fmt::format("unknown setting '{}'", key)
+                            : fmt::format("unknown setting '{}'; did you mean '{}'?", key, suggestion);
 }
 
 }  // namespace moldau::cli

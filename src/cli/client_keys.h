@@ -9,6 +9,6 @@ namespace moldau::cli {
 
 // Returns a warning for a key that no Kafka 4.4 client defines. Returns null for known keys, even if they have no
 // effect here.
-[[nodiscard]] std::optional<std::string> find_fault_with_client_key(std::string_view key);
+[[nodiscard]] std::optional<std::string> check_client_key(std::string_view key);
 
 }  // namespace moldau::cli

@@ -26,18 +26,18 @@ static Error invalid(std::string message, std::string advice = {}) {
 
 client_result<ClientProperties> ClientProperties::read(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
-  std::ostringstream whole;
-  whole << file.rdbuf();
+  std::ostringstream contents;
+  contents << file.rdbuf();
   if (!file) return fail(invalid(fmt::format("cannot read {}: {}", path, std::strerror(errno))));
-  const auto properties = metadata::parse_properties(whole.str());
+  const auto properties = metadata::parse_properties(contents.str());
   if (!properties)
     return fail(invalid(fmt::format("{}:{}: {}", path, properties.error().line, properties.error().message)));
   ClientProperties read;
   read.path_ = path;
   for (const metadata::Property& property : *properties) {
-    read.given_.insert_or_assign(property.key, property.value);
-    if (const auto fault = find_fault_with_client_key(property.key))
-      read.faults_.push_back(fmt::format("{}:{}: {}", path, property.line, *fault));
+    read.values_.insert_or_assign(property.key, property.value);
+    if (const auto warning = check_client_key(property.key))
+      read.warnings_.push_back(fmt::format("{}:{}: {}", path, property.line, *warning));
   }
   if (const std::string* name = read.find("security.protocol")) {
     const auto protocol = metadata::find_security_protocol(upper_case(*name));
@@ -58,7 +58,7 @@ result<client::Credentials, std::string> ClientProperties::load_credentials() co
   if (text == nullptr) return fail(std::string("sasl.jaas.config: not set; it must provide the username and password"));
   const auto login = sasl::parse_jaas_config(*text);
   if (!login) return fail("sasl.jaas.config: " + login.error());
-  return client::make_credentials(*mechanism, *login, given_);
+  return client::make_credentials(*mechanism, *login, values_);
 }
 
 task<client_result<client::SecurityPtr>> ClientProperties::load_security(runtime::Environment& environment) const {
@@ -66,7 +66,7 @@ task<client_result<client::SecurityPtr>> ClientProperties::load_security(runtime
   client::Security security;
   if (uses_tls(protocol_)) {
     security.tls = std::make_shared<tls::Context>(tls::Side::client);
-    if (const auto loaded = co_await security.tls->load(environment, tls::Settings(given_)); !loaded)
+    if (const auto loaded = co_await security.tls->load(environment, tls::Settings(values_)); !loaded)
       co_return fail(invalid(fmt::format("{}: {}", path_, loaded.error())));
   }
   if (uses_sasl(protocol_)) {

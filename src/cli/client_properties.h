@@ -21,10 +21,10 @@ class ClientProperties {
   [[nodiscard]] static client::client_result<ClientProperties> read(const std::string& path);
 
   // Null if the key is not set.
-  [[nodiscard]] const std::string* find(std::string_view key) const { return metadata::find_given(given_, key); }
+  [[nodiscard]] const std::string* find(std::string_view key) const { return metadata::find_raw_value(values_, key); }
 
   // One warning for each unknown key.
-  [[nodiscard]] const std::vector<std::string>& faults() const { return faults_; }
+  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
   // Loads the TLS certificates and SASL credentials. Returns null for PLAINTEXT.
   [[nodiscard]] runtime::task<client::client_result<client::SecurityPtr>> load_security(
@@ -34,8 +34,8 @@ class ClientProperties {
   [[nodiscard]] result<client::Credentials, std::string> load_credentials() const;
 
   std::string path_;
-  metadata::ConfigMap given_;
-  std::vector<std::string> faults_;
+  metadata::ConfigMap values_;
+  std::vector<std::string> warnings_;
   metadata::SecurityProtocol protocol_ = metadata::SecurityProtocol::plaintext;
 };
 

@@ -39,8 +39,8 @@ boost::json::object broker_json(const client::BrokerDescription& broker, const B
 }
 
 task<ExitCode> show_brokers(const Context& context, client::Cluster& cluster) {
-  const auto described = co_await client::describe_cluster(cluster);
-  if (!described) co_return fail_with(context, described.error());
+  const auto description = co_await client::describe_cluster(cluster);
+  if (!description) co_return fail_with(context, description.error());
   const auto topics = co_await cluster.all_topics();
   if (!topics) co_return fail_with(context, topics.error());
   std::map<int32_t, BrokerLoad> loads;
@@ -53,13 +53,13 @@ task<ExitCode> show_brokers(const Context& context, client::Cluster& cluster) {
   Table table(
       {{"BROKER", right}, {"ADDRESS"}, {"RACK"}, {"STATE"}, {"LEADERS", right}, {"REPLICAS", right}, {"SIZE", right}});
   boost::json::array json;
-  for (const client::BrokerDescription& broker : described->brokers) {
+  for (const client::BrokerDescription& broker : description->brokers) {
     BrokerLoad& load = loads[broker.id];
     if (!broker.is_fenced) load.size_bytes = co_await size_on_disk(cluster, broker.id);
     json.push_back(broker_json(broker, load));
     table.add({std::to_string(broker.id), fmt::format("{}:{}", broker.host, broker.port), broker.rack.value_or("-"),
-               broker.is_fenced ? "fenced" : "running", count_text(load.leaders), count_text(load.replicas),
-               load.size_bytes ? size_text(static_cast<uint64_t>(*load.size_bytes)) : "?"});
+               broker.is_fenced ? "fenced" : "running", format_count(load.leaders), format_count(load.replicas),
+               load.size_bytes ? format_size(static_cast<uint64_t>(*load.size_bytes)) : "?"});
   }
   if (context.is_json)
     print_json(json);
@@ -72,7 +72,7 @@ task<ExitCode> show_brokers(const Context& context, client::Cluster& cluster) {
 
 void add_cluster_brokers(Command cluster, Context& context) {
   Command command = cluster.add_command("brokers", "List brokers with their state, leaders, replicas and size on disk");
-  command.runs([&context] {
+  command.set_handler([&context] {
     return run_with_cluster(context, [&](client::Cluster& connected) { return show_brokers(context, connected); });
   });
 }

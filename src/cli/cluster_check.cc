@@ -20,57 +20,59 @@ static void show_deviations(const std::vector<Deviation>& found, size_t topics, 
   if (found.empty()) {
     print(fmt::format(
         "{} checked, no problems found: replication factor {}, min.insync.replicas {}, no unclean leader election.\n",
-        counted(topics, "topic"), doctor::durable_replication_factor, doctor::durable_min_insync_replicas));
+        pluralize(topics, "topic"), doctor::durable_replication_factor, doctor::durable_min_insync_replicas));
     return;
   }
   Table table({{"TOPIC"}, {"SETTING"}, {"VALUE"}, {"RECOMMENDED"}});
-  for (const Deviation& one : found) table.add({one.topic, one.setting, one.value, one.wanted});
+  for (const Deviation& deviation : found)
+    table.add({deviation.topic, deviation.setting, deviation.value, deviation.recommended});
   print(table.to_string() + "\nTo fix this:\n");
   if (running_brokers < doctor::durable_replication_factor)
-    print(
-        fmt::format("  Start {} first.\n",
-                    counted(static_cast<size_t>(doctor::durable_replication_factor - running_brokers), "more broker")));
-  for (const Deviation& one : found) print(fmt::format("  {}\n", printable(one.remedy)));
+    print(fmt::format(
+        "  Start {} first.\n",
+        pluralize(static_cast<size_t>(doctor::durable_replication_factor - running_brokers), "more broker")));
+  for (const Deviation& deviation : found) print(fmt::format("  {}\n", printable(deviation.remedy)));
 }
 
 // Checks the defaults that newly created topics would get.
 static task<std::vector<Deviation>> check_defaults(client::Cluster& cluster,
-                                                   const client::ClusterDescription& described,
+                                                   const client::ClusterDescription& description,
                                                    const std::vector<client::TopicMetadata>& topics) {
   std::vector<Deviation> found;
   if (const auto defaults = co_await client::create_topic(cluster, {.name = "moldau-check", .validate_only = true}))
-    found = doctor::deviations_of_new_topics(*defaults);
-  for (const auto& broker : described.brokers) {
+    found = doctor::new_topic_deviations(*defaults);
+  for (const auto& broker : description.brokers) {
     if (broker.is_fenced) continue;
     if (const auto settings =
-            co_await client::configs_of_broker(cluster, broker.id, doctor::settings_of_internal_topics()))
-      std::ranges::move(doctor::deviations_of_broker(broker.id, *settings, topics), std::back_inserter(found));
+            co_await client::describe_broker_configs(cluster, broker.id, doctor::internal_topic_config_names()))
+      std::ranges::move(doctor::broker_deviations(broker.id, *settings, topics), std::back_inserter(found));
   }
   co_return found;
 }
 
-static task<ExitCode> check_recipe(const Context& context, client::Cluster& cluster) {
-  const auto described = co_await client::describe_cluster(cluster);
-  if (!described) co_return fail_with(context, described.error());
+static task<ExitCode> check_durability(const Context& context, client::Cluster& cluster) {
+  const auto description = co_await client::describe_cluster(cluster);
+  if (!description) co_return fail_with(context, description.error());
   const auto topics = co_await cluster.all_topics();
   if (!topics) co_return fail_with(context, topics.error());
   std::vector<std::string> names;
   for (const auto& topic : *topics) names.push_back(topic.name);
-  const auto configs = co_await client::configs_of_topics(cluster, std::move(names), doctor::settings_of_recipe());
+  const auto configs =
+      co_await client::describe_topic_configs(cluster, std::move(names), doctor::durability_config_names());
   if (!configs) co_return fail_with(context, configs.error());
   std::vector<Deviation> found = doctor::deviations(*topics, *configs);
-  std::ranges::move(co_await check_defaults(cluster, *described, *topics), std::back_inserter(found));
+  std::ranges::move(co_await check_defaults(cluster, *description, *topics), std::back_inserter(found));
   if (context.is_json) {
     boost::json::array json;
-    for (const Deviation& one : found)
-      json.push_back(boost::json::object{{"topic", one.topic},
-                                         {"setting", one.setting},
-                                         {"value", one.value},
-                                         {"wanted", one.wanted},
-                                         {"remedy", one.remedy}});
+    for (const Deviation& deviation : found)
+      json.push_back(boost::json::object{{"topic", deviation.topic},
+                                         {"setting", deviation.setting},
+                                         {"value", deviation.value},
+                                         {"wanted", deviation.recommended},
+                                         {"remedy", deviation.remedy}});
     print_json(json);
   } else {
-    const auto running = std::ranges::count(described->brokers, false, &client::BrokerDescription::is_fenced);
+    const auto running = std::ranges::count(description->brokers, false, &client::BrokerDescription::is_fenced);
     show_deviations(found, topics->size(), static_cast<size_t>(running));
   }
   co_return found.empty() ? ExitCode::ok : ExitCode::failed;
@@ -80,8 +82,8 @@ void add_cluster_check(Command cluster, Context& context) {
   Command command = cluster.add_command("check",
                                         "List topics that could lose records or become unavailable if a broker fails, "
                                         "with the commands to fix them; exit code 1 if there are any");
-  command.runs([&context] {
-    return run_with_cluster(context, [&](client::Cluster& connected) { return check_recipe(context, connected); });
+  command.set_handler([&context] {
+    return run_with_cluster(context, [&](client::Cluster& connected) { return check_durability(context, connected); });
   });
 }
 

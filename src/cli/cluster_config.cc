@@ -22,19 +22,19 @@ struct ClusterConfigOptions {
   bool with_defaults = false;
   bool is_dry_run = false;
 
-  [[nodiscard]] std::optional<int32_t> chosen() const { return broker < 0 ? std::nullopt : std::optional(broker); }
+  [[nodiscard]] std::optional<int32_t> broker_id() const { return broker < 0 ? std::nullopt : std::optional(broker); }
 };
 
 // Validates on the client because brokers accept any key: Apache Kafka plugins define their own configs.
-bool are_known(const Context& context, const std::vector<client::ConfigChange>& changes) {
+bool validate_config_names(const Context& context, const std::vector<client::ConfigChange>& changes) {
   for (const client::ConfigChange& change : changes) {
     const bool is_known = metadata::find_node_key(change.name) != nullptr ||
                           metadata::find_config_key(metadata::ConfigTable::broker_dynamic, change.name) != nullptr;
     if (is_known || !change.value) continue;
     const std::string_view nearest = metadata::nearest_node_key(change.name);
-    complain(context, fmt::format("unknown setting '{}'", printable(change.name)),
-             nearest.empty() ? "See configuration.md in the manual for valid settings"
-                             : fmt::format("Did you mean {}?", nearest));
+    print_error(context, fmt::format("unknown setting '{}'", printable(change.name)),
+                nearest.empty() ? "See configuration.md in the manual for valid settings"
+                                : fmt::format("Did you mean {}?", nearest));
     return false;
   }
   return true;
@@ -53,7 +53,7 @@ void show_settings(const Context& context, const ClusterConfigOptions& options, 
     print_json(json);
   else if (!table.is_empty())
     print(table.to_string());
-  else if (options.chosen())
+  else if (options.broker_id())
     print(fmt::format("Broker {} has only defaults (--all lists them).\n", options.broker));
   else
     print("No cluster-wide dynamic settings. To see a single broker's settings, use --broker ID\n");
@@ -62,20 +62,20 @@ void show_settings(const Context& context, const ClusterConfigOptions& options, 
 task<ExitCode> config_command(const Context& context, const ClusterConfigOptions& options,
                               std::vector<client::ConfigChange> changes, client::Cluster& cluster) {
   if (changes.empty()) {
-    const auto entries = co_await client::configs_of_broker(cluster, options.chosen(), std::nullopt);
+    const auto entries = co_await client::describe_broker_configs(cluster, options.broker_id(), std::nullopt);
     if (!entries) co_return fail_with(context, entries.error());
     show_settings(context, options, *entries);
     co_return ExitCode::ok;
   }
   const size_t count = changes.size();
   const auto altered =
-      co_await client::alter_broker_configs(cluster, options.chosen(), std::move(changes), options.is_dry_run);
+      co_await client::alter_broker_configs(cluster, options.broker_id(), std::move(changes), options.is_dry_run);
   if (!altered) co_return fail_with(context, altered.error());
   if (context.is_json)
     print_json(boost::json::object{{"changed_settings", count}, {"dry_run", options.is_dry_run}});
   else
-    print(fmt::format("{} {} of {}.\n", options.is_dry_run ? "Would change" : "Changed", counted(count, "setting"),
-                      options.chosen() ? fmt::format("broker {}", options.broker) : "all brokers"));
+    print(fmt::format("{} {} of {}.\n", options.is_dry_run ? "Would change" : "Changed", pluralize(count, "setting"),
+                      options.broker_id() ? fmt::format("broker {}", options.broker) : "all brokers"));
   co_return ExitCode::ok;
 }
 
@@ -85,14 +85,14 @@ void add_cluster_config(Command cluster, Context& context) {
   auto options = std::make_shared<ClusterConfigOptions>();
   Command command = cluster.add_command(
       "config", "Show or change dynamic broker settings, cluster-wide or for one broker with --broker");
-  command.add_option("--broker", options->broker, "Broker id").not_negative();
+  command.add_option("--broker", options->broker, "Broker id").non_negative();
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Remove a setting, so that server.properties or the default applies");
   command.add_flag("--all", options->with_defaults, "Also list defaults");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
-  command.runs([options, &context] {
+  command.set_handler([options, &context] {
     auto changes = config_changes(context, options->set, options->unset);
-    if (!changes || !are_known(context, *changes)) return ExitCode::usage;
+    if (!changes || !validate_config_names(context, *changes)) return ExitCode::usage;
     return run_with_cluster(context, [&](client::Cluster& connected) {
       return config_command(context, *options, std::move(*changes), connected);
     });

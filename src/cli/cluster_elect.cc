@@ -21,12 +21,12 @@ struct ElectOptions {
   std::string topic;  // empty: all
   int32_t partition = -1;
   bool is_unclean = false;
-  bool is_sure = false;
+  bool assume_yes = false;
 };
 
 struct PreferredElections {
-  std::vector<client::TopicPartition> possible;
-  std::vector<client::TopicPartition> premature;  // the preferred replica is offline or not in the ISR
+  std::vector<client::TopicPartition> eligible;
+  std::vector<client::TopicPartition> not_in_sync;  // the preferred replica is offline or not in the ISR
 };
 
 PreferredElections preferred_elections(const std::vector<client::TopicMetadata>& topics, const ElectOptions& options) {
@@ -35,12 +35,12 @@ PreferredElections preferred_elections(const std::vector<client::TopicMetadata>&
     if (!options.topic.empty() && topic.name != options.topic) continue;
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const auto& partition = topic.partitions[index];
-      const bool is_meant = options.partition < 0 || std::cmp_equal(options.partition, index);
-      if (!is_meant || partition.replicas.empty() || partition.leader_id == partition.replicas.front()) continue;
+      const bool is_selected = options.partition < 0 || std::cmp_equal(options.partition, index);
+      if (!is_selected || partition.replicas.empty() || partition.leader_id == partition.replicas.front()) continue;
       const bool is_in_sync = std::ranges::find(partition.isr, partition.replicas.front()) != partition.isr.end();
       const bool is_running =
           std::ranges::find(partition.offline, partition.replicas.front()) == partition.offline.end();
-      (is_in_sync && is_running ? elections.possible : elections.premature)
+      (is_in_sync && is_running ? elections.eligible : elections.not_in_sync)
           .push_back({topic.name, static_cast<int32_t>(index)});
     }
   }
@@ -48,12 +48,12 @@ PreferredElections preferred_elections(const std::vector<client::TopicMetadata>&
 }
 
 // Returns the number of partitions whose leader was elected.
-task<client::client_result<size_t>> hold_election(const Context& context, client::Cluster& cluster,
-                                                  client::Election election,
-                                                  std::vector<client::TopicPartition> partitions) {
+task<client::client_result<size_t>> run_election(const Context& context, client::Cluster& cluster,
+                                                 client::Election election,
+                                                 std::vector<client::TopicPartition> partitions) {
   if (partitions.empty()) co_return size_t{0};
   MOLDAU_CO_TRY(const auto failed, co_await client::elect_leaders(cluster, election, partitions));
-  for (const client::PartitionError& one : failed) complain(context, one.error);
+  for (const client::PartitionError& entry : failed) print_error(context, entry.error);
   co_return partitions.size() - failed.size();
 }
 
@@ -62,28 +62,28 @@ task<ExitCode> elect_preferred(const Context& context, const ElectOptions& optio
   if (!topics) co_return fail_with(context, topics.error());
   if (!options.topic.empty() && !std::ranges::binary_search(*topics, options.topic, {}, &client::TopicMetadata::name))
     co_return fail_with(context, client::server_error(protocol::ErrorCode::unknown_topic_or_partition, options.topic));
-  const auto [possible, premature] = preferred_elections(*topics, options);
-  const auto elected = co_await hold_election(context, cluster, client::Election::preferred, possible);
+  const auto [eligible, not_in_sync] = preferred_elections(*topics, options);
+  const auto elected = co_await run_election(context, cluster, client::Election::preferred, eligible);
   if (!elected) co_return fail_with(context, elected.error());
-  const bool is_complete = *elected == possible.size() && premature.empty();
+  const bool is_complete = *elected == eligible.size() && not_in_sync.empty();
   if (context.is_json)
-    print_json(boost::json::object{{"elected", *elected}, {"not_in_sync", premature.size()}});
-  else if (possible.empty() && is_complete)
+    print_json(boost::json::object{{"elected", *elected}, {"not_in_sync", not_in_sync.size()}});
+  else if (eligible.empty() && is_complete)
     print("The preferred replicas are already the leaders.\n");
   else
-    print(fmt::format("Elected the preferred leader for {}.\n", counted(*elected, "partition")));
-  if (!premature.empty() && !context.is_json)
-    complain(
-        context,
-        fmt::format("skipped {} because the preferred replica is not in sync", counted(premature.size(), "partition")),
-        "moldau cluster status shows which brokers are down");
+    print(fmt::format("Elected the preferred leader for {}.\n", pluralize(*elected, "partition")));
+  if (!not_in_sync.empty() && !context.is_json)
+    print_error(context,
+                fmt::format("skipped {} because the preferred replica is not in sync",
+                            pluralize(not_in_sync.size(), "partition")),
+                "moldau cluster status shows which brokers are down");
   co_return is_complete ? ExitCode::ok : ExitCode::failed;
 }
 
 // Moves the largest replica to the front. An unclean election picks the first live replica, which might otherwise be
 // one with a new, empty disk.
-task<std::vector<int32_t>> fullest_first(client::Cluster& cluster, const client::TopicPartition& partition,
-                                         std::vector<int32_t> replicas) {
+task<std::vector<int32_t>> largest_replica_first(client::Cluster& cluster, const client::TopicPartition& partition,
+                                                 std::vector<int32_t> replicas) {
   std::map<int32_t, int64_t> sizes;
   for (const int32_t broker : replicas) {
     const auto directories = co_await client::log_directories_of(cluster, broker);
@@ -93,11 +93,11 @@ task<std::vector<int32_t>> fullest_first(client::Cluster& cluster, const client:
         if (!replica.is_future && replica.topic == partition.topic && replica.partition == partition.partition)
           sizes[broker] = replica.size_bytes;
   }
-  const auto fullest = std::ranges::max_element(replicas, {}, [&sizes](int32_t broker) {
+  const auto largest = std::ranges::max_element(replicas, {}, [&sizes](int32_t broker) {
     const auto size = sizes.find(broker);
     return size == sizes.end() ? int64_t{-1} : size->second;
   });
-  std::rotate(replicas.begin(), fullest, fullest + 1);
+  std::rotate(replicas.begin(), largest, largest + 1);
   co_return replicas;
 }
 
@@ -115,44 +115,44 @@ std::string alternative_to_election(const client::ClusterDescription& cluster,
                      partition.offline.size() == partition.replicas.size() ? ": the partition may start empty" : "");
 }
 
-task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& options, client::Cluster& cluster) {
+task<ExitCode> elect_unclean(const Context& context, const ElectOptions& options, client::Cluster& cluster) {
   const auto topics = co_await cluster.all_topics();
   if (!topics) co_return fail_with(context, topics.error());
   const auto topic = std::ranges::find(*topics, options.topic, &client::TopicMetadata::name);
   const std::string name = fmt::format("{}-{}", options.topic, options.partition);
   if (topic == topics->end() || std::cmp_greater_equal(options.partition, topic->partitions.size())) {
-    complain(context, fmt::format("partition {} does not exist", name), "moldau topic list shows the topics");
+    print_error(context, fmt::format("partition {} does not exist", name), "moldau topic list shows the topics");
     co_return ExitCode::failed;
   }
   const auto& partition = topic->partitions[static_cast<size_t>(options.partition)];
   if (partition.leader_id >= 0) {
-    complain(context, fmt::format("{} has a leader, broker {}", name, partition.leader_id),
-             "Unclean leader election applies only to partitions without a leader");
+    print_error(context, fmt::format("{} has a leader, broker {}", name, partition.leader_id),
+                "Unclean leader election applies only to partitions without a leader");
     co_return ExitCode::failed;
   }
-  const auto described = co_await client::describe_cluster(cluster);
-  if (!described) co_return fail_with(context, described.error());
-  if (std::ranges::none_of(partition.replicas, [&](int32_t broker) { return described->is_running(broker); })) {
-    complain(context, fmt::format("all replicas of {} are down", name),
-             fmt::format("Start one of its brokers: {}", fmt::join(partition.replicas, ", ")));
+  const auto description = co_await client::describe_cluster(cluster);
+  if (!description) co_return fail_with(context, description.error());
+  if (std::ranges::none_of(partition.replicas, [&](int32_t broker) { return description->is_running(broker); })) {
+    print_error(context, fmt::format("all replicas of {} are down", name),
+                fmt::format("Start one of its brokers: {}", fmt::join(partition.replicas, ", ")));
     co_return ExitCode::failed;
   }
   const auto in_sync = co_await client::last_in_sync(cluster, {options.topic, options.partition});
   if (!in_sync) co_return fail_with(context, in_sync.error());
-  complain(context,
-           fmt::format("an unclean leader election permanently loses any acknowledged records of {} that the new "
-                       "leader does not have",
-                       name),
-           alternative_to_election(*described, partition, *in_sync));
-  if (!confirm(options.is_sure, "Elect another replica anyway?")) co_return ExitCode::failed;
-  const client::TopicPartition meant{options.topic, options.partition};
-  std::vector<int32_t> order = co_await fullest_first(cluster, meant, partition.replicas);
+  print_error(context,
+              fmt::format("an unclean leader election permanently loses any acknowledged records of {} that the new "
+                          "leader does not have",
+                          name),
+              alternative_to_election(*description, partition, *in_sync));
+  if (!confirm(options.assume_yes, "Elect another replica anyway?")) co_return ExitCode::failed;
+  const client::TopicPartition topic_partition{options.topic, options.partition};
+  std::vector<int32_t> order = co_await largest_replica_first(cluster, topic_partition, partition.replicas);
   if (order != partition.replicas) {
-    const auto refused = co_await client::reassign(cluster, {{meant, std::move(order)}});
-    if (!refused) co_return fail_with(context, refused.error());
-    if (!refused->empty()) co_return fail_with(context, refused->front().error);
+    const auto errors = co_await client::reassign(cluster, {{topic_partition, std::move(order)}});
+    if (!errors) co_return fail_with(context, errors.error());
+    if (!errors->empty()) co_return fail_with(context, errors->front().error);
   }
-  const auto elected = co_await hold_election(context, cluster, client::Election::unclean, {meant});
+  const auto elected = co_await run_election(context, cluster, client::Election::unclean, {topic_partition});
   if (!elected) co_return fail_with(context, elected.error());
   if (*elected == 0) co_return ExitCode::failed;
   if (context.is_json)
@@ -170,19 +170,19 @@ void add_cluster_elect(Command cluster, Context& context) {
       "elect",
       "Run a preferred leader election, or with --unclean an unclean leader election for a leaderless partition");
   command.add_option("--topic", options->topic, "Only this topic");
-  command.add_option("--partition", options->partition, "Only this partition of the topic").not_negative();
+  command.add_option("--partition", options->partition, "Only this partition of the topic").non_negative();
   command.add_flag("--unclean", options->is_unclean,
                    "Allow an out-of-sync replica to become leader, which may lose acknowledged records");
-  command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
-  command.runs([options, &context] {
+  command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
+  command.set_handler([options, &context] {
     const bool lacks_topic = options->topic.empty() && options->partition >= 0;
     if (lacks_topic || (options->is_unclean && (options->topic.empty() || options->partition < 0))) {
-      complain(context, lacks_topic ? "--partition needs --topic" : "--unclean needs --topic and --partition",
-               "Specify the partition: --topic orders --partition 3");
+      print_error(context, lacks_topic ? "--partition needs --topic" : "--unclean needs --topic and --partition",
+                  "Specify the partition: --topic orders --partition 3");
       return ExitCode::usage;
     }
     return run_with_cluster(context, [&](client::Cluster& connected) {
-      return options->is_unclean ? elect_uncleanly(context, *options, connected)
+      return options->is_unclean ? elect_unclean(context, *options, connected)
                                  : elect_preferred(context, *options, connected);
     });
   });

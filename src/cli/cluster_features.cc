@@ -31,9 +31,9 @@ std::vector<client::FeatureChange> changes_to(const metadata::MetadataVersion& r
   for (const metadata::Feature& feature : metadata::supported_features()) {
     const auto state = states.find(std::string(feature.name));
     if (state == states.end() || feature.name == metadata::kraft_version_feature) continue;
-    const int16_t wanted =
+    const int16_t target_level =
         feature.name == metadata::metadata_version_feature ? release.level : default_level(feature, release.level);
-    const int16_t level = std::min(wanted, state->second.supported.max);
+    const int16_t level = std::min(target_level, state->second.supported.max);
     if (level > state->second.level) changes.push_back({std::string(feature.name), level});
   }
   return changes;
@@ -50,7 +50,8 @@ std::optional<std::vector<client::FeatureChange>> parse_levels(const Context& co
       if (error != std::errc{} || end != parsed->second.data() + parsed->second.size()) level = -1;
     }
     if (level < 0 || level > INT16_MAX) {
-      complain(context, fmt::format("invalid level '{}'", text), "Use --set NAME=LEVEL, such as --set kraft.version=1");
+      print_error(context, fmt::format("invalid level '{}'", text),
+                  "Use --set NAME=LEVEL, such as --set kraft.version=1");
       return std::nullopt;
     }
     changes.push_back({parsed->first, static_cast<int16_t>(level)});
@@ -88,7 +89,7 @@ task<ExitCode> features_command(const Context& context, const FeaturesOptions& o
   });
   for (client::FeatureChange& change : changes) {
     const auto state = states->find(change.name);
-    change.lowers = state != states->end() && change.level < state->second.level;
+    change.is_downgrade = state != states->end() && change.level < state->second.level;
   }
   if (!changes.empty()) {
     const auto changed = co_await client::change_features(cluster, changes, options.is_dry_run);
@@ -102,10 +103,10 @@ task<ExitCode> features_command(const Context& context, const FeaturesOptions& o
   }
   if (changes.empty()) print("Nothing to change: the features are already at these levels.\n");
   for (const client::FeatureChange& change : changes)
-    print(fmt::format(
-        "{} {} to {}.\n",
-        options.is_dry_run ? (change.lowers ? "Would lower" : "Would raise") : (change.lowers ? "Lowered" : "Raised"),
-        printable(change.name), change.level));
+    print(fmt::format("{} {} to {}.\n",
+                      options.is_dry_run ? (change.is_downgrade ? "Would lower" : "Would raise")
+                                         : (change.is_downgrade ? "Lowered" : "Raised"),
+                      printable(change.name), change.level));
   co_return ExitCode::ok;
 }
 
@@ -119,15 +120,15 @@ void add_cluster_features(Command cluster, Context& context) {
                      "Upgrade all features to the levels of this Kafka release, such as 4.4");
   command.add_option("--set", options->set, "Upgrade or downgrade one feature, NAME=LEVEL; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
-  command.runs([options, &context] {
+  command.set_handler([options, &context] {
     auto changes = parse_levels(context, *options);
     if (!changes) return ExitCode::usage;
     if (!options->release.empty() && !changes->empty()) {
-      complain(context, "--release and --set are mutually exclusive", "Specify only one of them");
+      print_error(context, "--release and --set are mutually exclusive", "Specify only one of them");
       return ExitCode::usage;
     }
     if (!options->release.empty() && metadata::find_metadata_version(options->release) == nullptr) {
-      complain(context, fmt::format("unknown release '{}'", options->release), "Specify a release from 3.3 to 4.4");
+      print_error(context, fmt::format("unknown release '{}'", options->release), "Specify a release from 3.3 to 4.4");
       return ExitCode::usage;
     }
     return run_with_cluster(context, [&](client::Cluster& connected) {

@@ -14,7 +14,7 @@ namespace moldau::cli {
 
 using client::TopicPartition;
 
-bool ClusterHealth::lacks_nothing() const {
+bool ClusterHealth::is_healthy() const {
   return fenced.empty() && missing.empty() && leaderless.empty() && under_min_isr.empty() && under_replicated.empty();
 }
 
@@ -48,21 +48,22 @@ ClusterHealth health_of(const ClusterReport& report) {
 
 namespace {
 
-constexpr size_t max_named = 5;  // keeps the report on one screen
+constexpr size_t max_listed_partitions = 5;  // keeps the report on one screen
 
-std::string named(const std::vector<TopicPartition>& partitions) {
+std::string partition_list_text(const std::vector<TopicPartition>& partitions) {
   std::string text;
-  for (size_t i = 0; i < std::min(partitions.size(), max_named); ++i)
+  for (size_t i = 0; i < std::min(partitions.size(), max_listed_partitions); ++i)
     text += fmt::format("{}{}-{}", i == 0 ? "" : ", ", printable(partitions[i].topic), partitions[i].partition);
-  if (partitions.size() > max_named) text += fmt::format(" and {} more", partitions.size() - max_named);
+  if (partitions.size() > max_listed_partitions)
+    text += fmt::format(" and {} more", partitions.size() - max_listed_partitions);
   return text;
 }
 
 std::string problem_line(std::string_view label, const std::vector<TopicPartition>& partitions,
                          std::string_view consequence) {
   if (partitions.empty()) return {};
-  return fmt::format("  {:<18}{}: {}\n  {:<18}{}\n", label, counted(partitions.size(), "partition"), consequence, "",
-                     named(partitions));
+  return fmt::format("  {:<18}{}: {}\n  {:<18}{}\n", label, pluralize(partitions.size(), "partition"), consequence, "",
+                     partition_list_text(partitions));
 }
 
 std::string broker_line(const ClusterHealth& health) {
@@ -74,15 +75,15 @@ std::string broker_line(const ClusterHealth& health) {
 
 std::string verdict(const ClusterReport& report, const ClusterHealth& health) {
   if (!report.controller_id) return "has no active controller, so this report may be stale";
-  if (health.hurts_clients()) return "is unavailable to some producers or consumers";
-  return health.lacks_nothing() ? "is available, but is missing controllers"
-                                : "is available, but is missing brokers or replicas";
+  if (health.affects_clients()) return "is unavailable to some producers or consumers";
+  return health.is_healthy() ? "is available, but is missing controllers"
+                             : "is available, but is missing brokers or replicas";
 }
 
 boost::json::array partitions_json(const std::vector<TopicPartition>& partitions) {
   boost::json::array json;
-  for (const TopicPartition& one : partitions)
-    json.push_back(boost::json::object{{"topic", one.topic}, {"partition", one.partition}});
+  for (const TopicPartition& entry : partitions)
+    json.push_back(boost::json::object{{"topic", entry.topic}, {"partition", entry.partition}});
   return json;
 }
 
@@ -91,23 +92,24 @@ boost::json::array ids_json(const std::vector<int32_t>& ids) { return boost::jso
 }  // namespace
 
 std::string health_text(const ClusterReport& report, const ClusterHealth& health) {
-  const std::string size = counted(report.topics.size(), "topic") + " with " + counted(health.partitions, "partition");
+  const std::string size =
+      pluralize(report.topics.size(), "topic") + " with " + pluralize(health.partitions, "partition");
   const std::string moves = report.reassignments.empty()
                                 ? ""
                                 : fmt::format("  {:<18}{} (moldau cluster reassign --list)\n", "moving",
-                                              counted(report.reassignments.size(), "partition"));
-  if (health.lacks_nothing() && report.controller_id && report.silent_voters.empty())
+                                              pluralize(report.reassignments.size(), "partition"));
+  if (health.is_healthy() && report.controller_id && report.unresponsive_voters.empty())
     return fmt::format("Cluster {} is healthy: {}, {}, controller {}.\n", report.cluster.id,
-                       counted(health.up.size(), "broker"), size, *report.controller_id) +
+                       pluralize(health.up.size(), "broker"), size, *report.controller_id) +
            moves;
   std::string text = fmt::format("Cluster {} {}.\n", report.cluster.id, verdict(report, health));
   text += fmt::format("  {:<18}{}\n", "controller",
                       report.controller_id ? std::to_string(*report.controller_id)
                                            : "none responding: cannot fence brokers, elect leaders or create topics");
   if (!report.controller_id) text += fmt::format("  {:<18}Start controllers until a majority is running\n", "");
-  if (!report.silent_voters.empty())
+  if (!report.unresponsive_voters.empty())
     text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "missing voters",
-                        fmt::join(report.silent_voters, ", "));
+                        fmt::join(report.unresponsive_voters, ", "));
   text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", size);
   text += problem_line("no leader", health.leaderless, "offline for producers and consumers");
   text += problem_line("needs election", health.lost,
@@ -119,13 +121,13 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
 
 boost::json::object health_json(const ClusterReport& report, const ClusterHealth& health) {
   return {{"cluster", report.cluster.id},
-          {"healthy", health.lacks_nothing() && report.controller_id.has_value() && report.silent_voters.empty()},
-          {"clients_hurt", health.hurts_clients()},
+          {"healthy", health.is_healthy() && report.controller_id.has_value() && report.unresponsive_voters.empty()},
+          {"clients_hurt", health.affects_clients()},
           {"controller", report.controller_id ? boost::json::value(*report.controller_id) : nullptr},
           {"brokers", boost::json::object{{"up", ids_json(health.up)},
                                           {"fenced", ids_json(health.fenced)},
                                           {"missing", ids_json(health.missing)}}},
-          {"silent_voters", ids_json(report.silent_voters)},
+          {"silent_voters", ids_json(report.unresponsive_voters)},
           {"topics", report.topics.size()},
           {"partitions", health.partitions},
           {"without_leader", partitions_json(health.leaderless)},

@@ -20,7 +20,7 @@ struct ClusterReport {
   std::map<std::string, int64_t> min_insync_replicas;  // by topic
   std::vector<client::Reassignment> reassignments;     // sorted by partition
   std::optional<int32_t> controller_id;                // null if no controller responds
-  std::vector<int32_t> silent_voters;                  // voters that have stopped fetching from the leader
+  std::vector<int32_t> unresponsive_voters;            // voters that have stopped fetching from the leader
 };
 
 struct ClusterHealth {
@@ -33,8 +33,8 @@ struct ClusterHealth {
   std::vector<client::TopicPartition> under_replicated;
   size_t partitions = 0;
 
-  [[nodiscard]] bool hurts_clients() const { return !leaderless.empty() || !under_min_isr.empty(); }
-  [[nodiscard]] bool lacks_nothing() const;
+  [[nodiscard]] bool affects_clients() const { return !leaderless.empty() || !under_min_isr.empty(); }
+  [[nodiscard]] bool is_healthy() const;
 };
 
 [[nodiscard]] ClusterHealth health_of(const ClusterReport& report);

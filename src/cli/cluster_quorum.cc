@@ -37,7 +37,7 @@ class QuorumProgress {
 };
 
 boost::json::array replicas_json(const std::vector<client::QuorumReplica>& replicas, const QuorumProgress& progress) {
-  const auto known = [](std::optional<int64_t> number) {
+  const auto number_or_null = [](std::optional<int64_t> number) {
     return number ? boost::json::value(*number) : boost::json::value(nullptr);
   };
   boost::json::array json;
@@ -45,8 +45,8 @@ boost::json::array replicas_json(const std::vector<client::QuorumReplica>& repli
     json.push_back(boost::json::object{{"node", replica.id},
                                        {"directory", replica.directory_id.to_string()},
                                        {"log_end_offset", replica.log_end_offset},
-                                       {"lag", known(progress.lag(replica))},
-                                       {"since_last_fetch_ms", known(progress.since_fetch_ms(replica))}});
+                                       {"lag", number_or_null(progress.lag(replica))},
+                                       {"since_last_fetch_ms", number_or_null(progress.since_fetch_ms(replica))}});
   return json;
 }
 
@@ -56,9 +56,9 @@ void add_rows(Table& table, const std::vector<client::QuorumReplica>& replicas, 
     const bool is_leader = replica.id == quorum.leader_id && role == "voter";
     const auto lag = progress.lag(replica);
     const auto since_ms = progress.since_fetch_ms(replica);
-    table.add({std::to_string(replica.id), is_leader ? "leader" : std::string(role), lag ? count_text(*lag) : "?",
+    table.add({std::to_string(replica.id), is_leader ? "leader" : std::string(role), lag ? format_count(*lag) : "?",
                is_leader  ? "-"
-               : since_ms ? duration_text(*since_ms) + " ago"
+               : since_ms ? format_duration(*since_ms) + " ago"
                           : "never"});
   }
 }
@@ -76,7 +76,7 @@ task<ExitCode> show_quorum(const Context& context, client::Cluster& cluster) {
     co_return ExitCode::ok;
   }
   print(fmt::format("Controller {} leads the metadata quorum in epoch {}; high watermark {}.\n\n", quorum->leader_id,
-                    quorum->leader_epoch, count_text(quorum->high_watermark)));
+                    quorum->leader_epoch, format_count(quorum->high_watermark)));
   using enum Table::Align;
   Table table({{"NODE", right}, {"ROLE"}, {"LAG", right}, {"LAST FETCH", right}});
   add_rows(table, quorum->voters, "voter", *quorum, progress);
@@ -90,7 +90,7 @@ task<ExitCode> show_quorum(const Context& context, client::Cluster& cluster) {
 void add_cluster_quorum(Command cluster, Context& context) {
   Command command =
       cluster.add_command("quorum", "Show the leader, voters and observers of the metadata quorum, and their lag");
-  command.runs([&context] {
+  command.set_handler([&context] {
     return run_with_cluster(context, [&](client::Cluster& connected) { return show_quorum(context, connected); });
   });
 }

@@ -28,12 +28,12 @@ static task<ExitCode> change_voters(const Context& context, client::Cluster& clu
   co_return ExitCode::ok;
 }
 
-static void add_change(Command cluster, Context& context, const char* name, const char* about, Change change,
+static void add_change(Command cluster, Context& context, const char* name, const char* description, Change change,
                        bool is_voter) {
   auto node = std::make_shared<int32_t>(-1);
-  Command command = cluster.add_command(name, about);
-  command.add_option("node", *node, "Controller id").required().not_negative();
-  command.runs([=, &context] {
+  Command command = cluster.add_command(name, description);
+  command.add_option("node", *node, "Controller id").required().non_negative();
+  command.set_handler([=, &context] {
     return run_with_cluster(context, [&](client::Cluster& connected) {
       return change_voters(context, connected, *node, change, is_voter);
     });

@@ -46,13 +46,13 @@ int run_command_line(int argc, const char* const* argv) {
   const Argument bootstrap =
       app.add_option("-b,--bootstrap-server", context.bootstrap, "Brokers to connect to, as host:port[,host:port]...")
           .from_environment("MOLDAU_BOOTSTRAP_SERVER")
-          .shows_default();
+          .show_default();
   app.add_option("-C,--command-config", context.command_config,
                  "Kafka client properties file with TLS and SASL settings")
       .from_environment("MOLDAU_COMMAND_CONFIG");
   app.add_option("--timeout", context.timeout, "Time limit for a request, including retries, such as 500ms or 2m")
-      .shows_default();
-  app.add_option("--client-id", context.client_id, "Client id to send to brokers").shows_default();
+      .show_default();
+  app.add_option("--client-id", context.client_id, "Client id to send to brokers").show_default();
   app.add_flag("--json", context.is_json, "Print results and errors as JSON, one value per line");
 
   add_server(app);
@@ -75,20 +75,20 @@ int run_command_line(int argc, const char* const* argv) {
   add_api_versions(app, context);
 
   // Strings in the Kafka protocol are limited to 32767 bytes.
-  constexpr size_t longest_argument = 32'000;
+  constexpr size_t max_argument_bytes = 32'000;
   for (int i = 1; i < argc; ++i)
-    if (std::string_view(argv[i]).size() > longest_argument) {
-      complain(context, fmt::format("argument {} is longer than {} bytes", i, longest_argument), "Shorten it");
+    if (std::string_view(argv[i]).size() > max_argument_bytes) {
+      print_error(context, fmt::format("argument {} is longer than {} bytes", i, max_argument_bytes), "Shorten it");
       return static_cast<int>(ExitCode::usage);
     }
-  const auto work = line.read(argc, argv);
-  if (!work) {
-    complain(context, work.error().message, fmt::format("See: {} --help", work.error().command));
+  const auto handler = line.parse(argc, argv);
+  if (!handler) {
+    print_error(context, handler.error().message, fmt::format("See: {} --help", handler.error().command));
     return static_cast<int>(ExitCode::usage);
   }
-  if (!*work) return static_cast<int>(ExitCode::ok);  // --help and --version
-  if (!bootstrap.is_given()) take_bootstrap_of_file(context);
-  const ExitCode exit_code = (*work)();
+  if (!*handler) return static_cast<int>(ExitCode::ok);  // --help and --version
+  if (!bootstrap.is_given()) load_bootstrap_from_config(context);
+  const ExitCode exit_code = (*handler)();
   if (std::fflush(stdout) != 0 && exit_code == ExitCode::ok) return static_cast<int>(ExitCode::failed);
   return static_cast<int>(exit_code);
 }

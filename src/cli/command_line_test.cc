@@ -15,20 +15,20 @@ using ::testing::StartsWith;
 
 struct Outcome {
   int exit_code = 0;
-  std::string said;
+  std::string stderr_output;
 };
 
-Outcome run(std::vector<const char*> words) {
-  words.insert(words.begin(), "moldau");
+Outcome run(std::vector<const char*> args) {
+  args.insert(args.begin(), "moldau");
   testing::internal::CaptureStderr();
-  const int exit_code = run_command_line(static_cast<int>(words.size()), words.data());
+  const int exit_code = run_command_line(static_cast<int>(args.size()), args.data());
   return {exit_code, testing::internal::GetCapturedStderr()};
 }
 
-void expect_usage(std::vector<const char*> words, const char* complaint) {
-  const Outcome outcome = run(std::move(words));
-  EXPECT_EQ(outcome.exit_code, 2) << complaint;
-  EXPECT_THAT(outcome.said, StartsWith("moldau: " + std::string(complaint)));
+void expect_usage(std::vector<const char*> args, const char* expected_error) {
+  const Outcome outcome = run(std::move(args));
+  EXPECT_EQ(outcome.exit_code, 2) << expected_error;
+  EXPECT_THAT(outcome.stderr_output, StartsWith("moldau: " + std::string(expected_error)));
 }
 
 TEST(CommandLine, a_missing_or_unknown_command_lists_the_available_ones) {
@@ -80,10 +80,10 @@ TEST(CommandLine, an_invalid_broker_address_shows_the_right_form) {
 }
 
 TEST(CommandLine, reports_a_missing_directory) {
-  for (const std::vector<const char*>& words :
+  for (const std::vector<const char*>& args :
        {std::vector<const char*>{"log", "salvage", "/nowhere/t-0", "--to", "/nowhere/u-0"},
         std::vector<const char*>{"log", "repair-index", "/nowhere/t-0"}})
-    expect_usage(words, "/nowhere/t-0 is not a directory\n");
+    expect_usage(args, "/nowhere/t-0 is not a directory\n");
   expect_usage({"log", "dump", "/nowhere/t-0"}, "/nowhere/t-0 does not exist\n");
   expect_usage({"log", "verify", "/nowhere/t-0"}, "/nowhere/t-0 does not exist\n");
 }
@@ -91,7 +91,7 @@ TEST(CommandLine, reports_a_missing_directory) {
 TEST(CommandLine, with_json_an_error_is_one_line_of_json) {
   const Outcome outcome = run({"--json", "topic", "create"});
   EXPECT_EQ(outcome.exit_code, 2);
-  EXPECT_THAT(outcome.said, HasSubstr("\"message\":\"topic create: missing argument 'name'\""));
+  EXPECT_THAT(outcome.stderr_output, HasSubstr("\"message\":\"topic create: missing argument 'name'\""));
 }
 
 }  // namespace

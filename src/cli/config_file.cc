@@ -25,9 +25,9 @@ std::optional<metadata::LoadedConfig> load_config(const ConfigSource& source) {
       fmt::print(stderr, "moldau: cannot read {}: {}\n", source.file, std::strerror(errno));
       return std::nullopt;
     }
-    std::ostringstream whole;
-    whole << file.rdbuf();
-    bytes = whole.str();
+    std::ostringstream contents;
+    contents << file.rdbuf();
+    bytes = contents.str();
     input.file_name = source.file;
   }
   input.file_bytes = bytes;

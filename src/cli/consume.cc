@@ -38,10 +38,10 @@ task<client::client_result<std::map<TopicPartition, Start>>> find_starts(const C
                      : std::max<int64_t>(0, cluster.environment().wall_clock_ms() + *options.since_ms);
   }
   for (const int32_t partition : partitions) {
-    const TopicPartition wanted{options.from.topic, partition};
-    queries.push_back({wanted, client::earliest_offset});
-    queries.push_back({wanted, client::latest_offset});
-    queries.push_back({wanted, instant_ms});
+    const TopicPartition topic_partition{options.from.topic, partition};
+    queries.push_back({topic_partition, client::earliest_offset});
+    queries.push_back({topic_partition, client::latest_offset});
+    queries.push_back({topic_partition, instant_ms});
   }
   MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries, options.isolation));
   std::map<TopicPartition, Start> starts;
@@ -75,40 +75,40 @@ task<ExitCode> consume(const Context& context, const ConsumeOptions& options, Re
   }
   runtime::Shard& shard = runtime::Shard::current();
   int64_t last_record_us = shard.now_us();
-  std::optional<int64_t> give_up_us;  // set while no broker can be reached
-  bool goes_on = !options.count || *options.count > 0;
-  while (goes_on && !stop.is_requested && !fetcher.positions().empty()) {
+  std::optional<int64_t> deadline_us;  // set while no broker can be reached
+  bool keep_running = !options.count || *options.count > 0;
+  while (keep_running && !stop.is_requested && !fetcher.positions().empty()) {
     const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options.idle_ms.value_or(500)));
     const auto fetched = co_await fetcher.poll(wait_ms);
     if (!fetched) {
       // The leader may have failed. Retry until it restarts or a new one is elected.
-      if (!give_up_us) give_up_us = cluster.retry_deadline_us();
-      if (client::is_worth_retrying(fetched.error()) && co_await cluster.back_off(*give_up_us)) continue;
+      if (!deadline_us) deadline_us = cluster.retry_deadline_us();
+      if (client::should_retry(fetched.error()) && co_await cluster.back_off(*deadline_us)) continue;
       output.report();
       co_return fail_with(context, fetched.error());
     }
-    give_up_us.reset();
-    for (const auto& one : *fetched) {
-      const int64_t end = starts->at(one.partition).end;
-      for (const auto& record : one.records) {
-        if (!goes_on || (options.until_end && record.offset >= end)) break;
-        goes_on = output.put(one.partition, record);
+    deadline_us.reset();
+    for (const auto& entry : *fetched) {
+      const int64_t end = starts->at(entry.partition).end;
+      for (const auto& record : entry.records) {
+        if (!keep_running || (options.until_end && record.offset >= end)) break;
+        keep_running = output.put(entry.partition, record);
         last_record_us = shard.now_us();
       }
-      if (one.error && !client::is_worth_retrying(*one.error)) {
+      if (entry.error && !client::should_retry(*entry.error)) {
         output.report();
-        co_return fail_with(context, *one.error);
+        co_return fail_with(context, *entry.error);
       }
-      if (options.until_end && one.next_offset >= end) fetcher.unassign(one.partition);
+      if (options.until_end && entry.next_offset >= end) fetcher.unassign(entry.partition);
     }
-    goes_on = output.flush() && goes_on;
+    keep_running = output.flush() && keep_running;
     if (options.idle_ms && shard.now_us() - last_record_us >= *options.idle_ms * 1000) break;
   }
   output.report();
   co_return stop.is_requested ? ExitCode::interrupted : output.exit_code_at_end(context);
 }
 
-struct ConsumeWords {
+struct ConsumeArgs {
   std::string from;
   std::string group;
   int64_t offset = 0;
@@ -123,54 +123,54 @@ struct ConsumeWords {
   bool is_quiet = false;
 };
 
-ExitCode refuse(const Context& context, std::string_view message, std::string_view advice) {
-  complain(context, message, advice);
+ExitCode fail_with_usage(const Context& context, std::string_view message, std::string_view advice) {
+  print_error(context, message, advice);
   return ExitCode::usage;
 }
 
-ExitCode run_consume(const Context& context, const ConsumeWords& words, bool has_offset, bool has_tail,
-                     bool has_count) {
+ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_offset, bool has_tail, bool has_count) {
   ConsumeOptions options;
-  const auto from = parse_partition_list(words.from);
+  const auto from = parse_partition_list(args.from);
   if (!from)
-    return refuse(context, fmt::format("invalid topic or partition list '{}'", words.from),
-                  "Use TOPIC or TOPIC:PARTITIONS, such as orders:0,2,5-7");
+    return fail_with_usage(context, fmt::format("invalid topic or partition list '{}'", args.from),
+                           "Use TOPIC or TOPIC:PARTITIONS, such as orders:0,2,5-7");
   options.from = *from;
-  options.group = words.group;
-  options.from_beginning = words.from_beginning;
-  if (has_offset) options.offset = words.offset;
-  if (has_tail) options.tail = words.tail;
-  if (has_count) options.count = words.count;
-  options.until_end = words.until_end;
-  options.is_quiet = words.is_quiet;
-  if (!words.since.empty()) {
-    options.since_ms = parse_instant_ms(words.since);
-    if (const auto ago = parse_duration_ms(words.since); !options.since_ms && ago) options.since_ms = -std::abs(*ago);
+  options.group = args.group;
+  options.from_beginning = args.from_beginning;
+  if (has_offset) options.offset = args.offset;
+  if (has_tail) options.tail = args.tail;
+  if (has_count) options.count = args.count;
+  options.until_end = args.until_end;
+  options.is_quiet = args.is_quiet;
+  if (!args.since.empty()) {
+    options.since_ms = parse_instant_ms(args.since);
+    if (const auto ago = parse_duration_ms(args.since); !options.since_ms && ago) options.since_ms = -std::abs(*ago);
     if (!options.since_ms)
-      return refuse(context, fmt::format("invalid time '{}'", words.since),
-                    "Use --since 2h, or --since 2026-11-22T16:00:00Z");
+      return fail_with_usage(context, fmt::format("invalid time '{}'", args.since),
+                             "Use --since 2h, or --since 2026-11-22T16:00:00Z");
   }
-  if (!words.idle.empty()) {
-    options.idle_ms = parse_duration_ms(words.idle);
+  if (!args.idle.empty()) {
+    options.idle_ms = parse_duration_ms(args.idle);
     if (!options.idle_ms || *options.idle_ms <= 0)
-      return refuse(context, fmt::format("invalid duration '{}'", words.idle), "Use --idle 500ms or --idle 10s");
+      return fail_with_usage(context, fmt::format("invalid duration '{}'", args.idle),
+                             "Use --idle 500ms or --idle 10s");
   }
-  if (words.from_beginning + has_offset + has_tail + !words.since.empty() > 1)
-    return refuse(context, "more than one start position specified",
-                  "Specify only one of --from-beginning, --offset, --since, --tail");
-  if (words.isolation == "read_committed")
+  if (args.from_beginning + has_offset + has_tail + !args.since.empty() > 1)
+    return fail_with_usage(context, "more than one start position specified",
+                           "Specify only one of --from-beginning, --offset, --since, --tail");
+  if (args.isolation == "read_committed")
     options.isolation = client::Isolation::read_committed;
-  else if (words.isolation != "read_uncommitted")
-    return refuse(context, fmt::format("invalid isolation level '{}'", words.isolation),
-                  "Use read_committed or read_uncommitted");
-  auto format = RecordFormat::parse(context.is_json ? "json" : words.format);
+  else if (args.isolation != "read_uncommitted")
+    return fail_with_usage(context, fmt::format("invalid isolation level '{}'", args.isolation),
+                           "Use read_committed or read_uncommitted");
+  auto format = RecordFormat::parse(context.is_json ? "json" : args.format);
   if (!format)
-    return refuse(context, fmt::format("invalid format '{}'", words.format),
-                  "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
-  RecordOutput output(options, std::move(*format), words.is_quiet || !is_output_terminal());
+    return fail_with_usage(context, fmt::format("invalid format '{}'", args.format),
+                           "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
+  RecordOutput output(options, std::move(*format), args.is_quiet || !is_output_terminal());
   if (!options.group.empty()) {
-    if (has_offset || has_tail || !words.since.empty() || !options.from.partitions.empty())
-      return refuse(
+    if (has_offset || has_tail || !args.since.empty() || !options.from.partitions.empty())
+      return fail_with_usage(
           context, "--group starts from the group's committed offsets and assigns partitions automatically",
           "Change the offsets first with: moldau group seek. Only --from-beginning is allowed, for a new group");
   }
@@ -183,32 +183,32 @@ ExitCode run_consume(const Context& context, const ConsumeWords& words, bool has
 }  // namespace
 
 void add_consume(Command app, Context& context) {
-  auto words = std::make_shared<ConsumeWords>();
+  auto args = std::make_shared<ConsumeArgs>();
   Command command = app.add_command("consume", "Print the records of a topic");
-  command.add_option("topic", words->from, "Topic to read; topic:0,2,5-7 reads only these partitions").required();
-  command.add_option("-g,--group", words->group, "Join this consumer group, and commit the offsets of printed records");
-  command.add_flag("--from-beginning", words->from_beginning,
+  command.add_option("topic", args->from, "Topic to read; topic:0,2,5-7 reads only these partitions").required();
+  command.add_option("-g,--group", args->group, "Join this consumer group, and commit the offsets of printed records");
+  command.add_flag("--from-beginning", args->from_beginning,
                    "Start at the first record (default: print only new records)");
   const Argument offset =
-      command.add_option("-o,--offset", words->offset, "Start at this offset; -N starts N records before the end");
-  command.add_option("--since", words->since, "Start at a time, such as 2h (ago) or 2026-11-22T16:00:00Z");
+      command.add_option("-o,--offset", args->offset, "Start at this offset; -N starts N records before the end");
+  command.add_option("--since", args->since, "Start at a time, such as 2h (ago) or 2026-11-22T16:00:00Z");
   const Argument tail =
-      command.add_option("--tail", words->tail, "Start N records before the end of each partition").not_negative();
-  const Argument count = command.add_option("-n,--count", words->count, "Stop after N records").not_negative();
-  command.add_flag("-e,--until-end", words->until_end, "Stop at the current end of the partitions");
-  command.add_option("--idle", words->idle, "Stop if no record arrives for this long, such as 10s");
+      command.add_option("--tail", args->tail, "Start N records before the end of each partition").non_negative();
+  const Argument count = command.add_option("-n,--count", args->count, "Stop after N records").non_negative();
+  command.add_flag("-e,--until-end", args->until_end, "Stop at the current end of the partitions");
+  command.add_option("--idle", args->idle, "Stop if no record arrives for this long, such as 10s");
   command
-      .add_option("-f,--format", words->format,
+      .add_option("-f,--format", args->format,
                   "value, key-value, full, json, or a template: %t topic, %p partition, %o offset, "
                   "%T timestamp in ms, %I timestamp as text, %k key, %v value, %h headers, \\n, \\t")
-      .shows_default();
+      .show_default();
   command
-      .add_option("--isolation", words->isolation,
+      .add_option("--isolation", args->isolation,
                   "read_uncommitted, or read_committed to skip open and aborted transactions")
-      .shows_default();
-  command.add_flag("-q,--quiet", words->is_quiet, "Count the records without printing them");
-  command.runs([words, offset, tail, count, &context] {
-    return run_consume(context, *words, offset.is_given(), tail.is_given(), count.is_given());
+      .show_default();
+  command.add_flag("-q,--quiet", args->is_quiet, "Count the records without printing them");
+  command.set_handler([args, offset, tail, count, &context] {
+    return run_consume(context, *args, offset.is_given(), tail.is_given(), count.is_given());
   });
 }
 

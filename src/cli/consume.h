@@ -31,8 +31,8 @@ struct ConsumeOptions {
 // Prints records, and stops the command after `count` of them.
 class RecordOutput {
  public:
-  RecordOutput(const ConsumeOptions& options, RecordFormat format, bool shows_progress)
-      : options_(options), format_(std::move(format)), progress_(shows_progress) {}
+  RecordOutput(const ConsumeOptions& options, RecordFormat format, bool show_progress)
+      : options_(options), format_(std::move(format)), progress_(show_progress) {}
 
   // Returns false after the last record: `count` is reached, or the output cannot be written.
   [[nodiscard]] bool put(const client::TopicPartition& partition, const client::FetchedRecord& record);
@@ -45,7 +45,7 @@ class RecordOutput {
   void report();
 
  private:
-  bool is_written();
+  bool is_output_ok();
 
   const ConsumeOptions& options_;
   RecordFormat format_;

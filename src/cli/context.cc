@@ -45,8 +45,8 @@ std::string_view kind_name(client::Error::Kind kind) {
   return "unknown";
 }
 
-void say(const Context& context, std::string_view message, std::string_view advice, boost::json::object json,
-         std::string_view severity = "error") {
+void print_diagnostic(const Context& context, std::string_view message, std::string_view advice,
+                      boost::json::object json, std::string_view severity = "error") {
   std::fflush(stdout);
   if (context.is_json) {
     json["message"] = message;
@@ -60,40 +60,40 @@ void say(const Context& context, std::string_view message, std::string_view advi
 
 }  // namespace
 
-void complain(const Context& context, const client::Error& error) {
+void print_error(const Context& context, const client::Error& error) {
   boost::json::object json{{"kind", kind_name(error.kind)}};
   if (error.code != protocol::ErrorCode::none) {
     json["code"] = static_cast<int>(error.code);
     json["name"] = protocol::error_name(error.code);
   }
-  say(context, error.message, error.advice, std::move(json));
+  print_diagnostic(context, error.message, error.advice, std::move(json));
 }
 
-void complain(const Context& context, std::string_view message, std::string_view advice) {
-  say(context, message, advice, {{"kind", "invalid"}});
+void print_error(const Context& context, std::string_view message, std::string_view advice) {
+  print_diagnostic(context, message, advice, {{"kind", "invalid"}});
 }
 
-void warn(const Context& context, std::string_view message) { say(context, message, {}, {}, "warning"); }
+void warn(const Context& context, std::string_view message) { print_diagnostic(context, message, {}, {}, "warning"); }
 
 ExitCode fail_with(const Context& context, const client::Error& error) {
-  complain(context, error);
+  print_error(context, error);
   return exit_code_of(error);
 }
 
 bool is_output_terminal() { return ::isatty(STDOUT_FILENO) == 1; }
 bool is_error_terminal() { return ::isatty(STDERR_FILENO) == 1; }
 
-bool confirm(bool is_sure, std::string_view question) {
-  if (is_sure || ::isatty(STDIN_FILENO) != 1 || !is_error_terminal()) return true;
-  fmt::print(stderr, "{} [y/N] ", question);
+bool confirm(bool assume_yes, std::string_view prompt) {
+  if (assume_yes || ::isatty(STDIN_FILENO) != 1 || !is_error_terminal()) return true;
+  fmt::print(stderr, "{} [y/N] ", prompt);
   // Commands that shut down gracefully block these signals. There is nothing to clean up at the prompt, so let them
   // terminate the process.
-  sigset_t stops;
+  sigset_t stop_signals;
   sigset_t before;
-  sigemptyset(&stops);
-  sigaddset(&stops, SIGINT);
-  sigaddset(&stops, SIGTERM);
-  pthread_sigmask(SIG_UNBLOCK, &stops, &before);
+  sigemptyset(&stop_signals);
+  sigaddset(&stop_signals, SIGINT);
+  sigaddset(&stop_signals, SIGTERM);
+  pthread_sigmask(SIG_UNBLOCK, &stop_signals, &before);
   std::string answer;
   std::getline(std::cin, answer);
   pthread_sigmask(SIG_SETMASK, &before, nullptr);

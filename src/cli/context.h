@@ -25,9 +25,9 @@ struct Context {
 
 void print(std::string_view text);             // to standard output, unchanged
 void print_json(const boost::json::value& v);  // on one line
-void complain(const Context& context, const client::Error& error);
+void print_error(const Context& context, const client::Error& error);
 // Reports an error that was found before any request was sent.
-void complain(const Context& context, std::string_view message, std::string_view advice);
+void print_error(const Context& context, std::string_view message, std::string_view advice);
 
 // Prints a warning; the command continues.
 void warn(const Context& context, std::string_view message);
@@ -38,6 +38,6 @@ void warn(const Context& context, std::string_view message);
 [[nodiscard]] bool is_output_terminal();
 [[nodiscard]] bool is_error_terminal();
 // Prompts for confirmation. Returns true without prompting if `assume_yes` is set or no terminal is attached (scripts).
-[[nodiscard]] bool confirm(bool is_sure, std::string_view question);
+[[nodiscard]] bool confirm(bool assume_yes, std::string_view prompt);
 
 }  // namespace moldau::cli

@@ -21,38 +21,38 @@ struct ListOptions {
   int64_t count = 100;
 };
 
-constexpr size_t shown_value_bytes = 60;
+constexpr size_t max_shown_value_bytes = 60;
 
-std::string place_text(const client::TopicPartition& partition, int64_t offset) {
+std::string record_position_text(const client::TopicPartition& partition, int64_t offset) {
   return fmt::format("{}-{}@{}", partition.topic, partition.partition, offset);
 }
 
-std::string value_text(const DeadLetter& letter) {
-  if (!letter.has_copy()) return "(not copied)";
-  if (!letter.record.value) return "(null)";
-  std::string text(as_text(*letter.record.value).substr(0, shown_value_bytes));
-  return letter.record.value->size() > shown_value_bytes ? text + "…" : text;
+std::string value_text(const DeadLetter& dead_letter) {
+  if (!dead_letter.has_copy()) return "(not copied)";
+  if (!dead_letter.record.value) return "(null)";
+  std::string text(as_text(*dead_letter.record.value).substr(0, max_shown_value_bytes));
+  return dead_letter.record.value->size() > max_shown_value_bytes ? text + "…" : text;
 }
 
 task<ExitCode> list(const Context& context, const ListOptions& options, client::Cluster& cluster) {
   DeadLetterReader reader(cluster, options.topic, {});
-  if (const auto begun = co_await reader.begin(options.all); !begun) co_return fail_with(context, begun.error());
+  if (const auto started = co_await reader.begin(options.all); !started) co_return fail_with(context, started.error());
   using enum Table::Align;
   Table table({{"DEAD LETTER"}, {"RECORD"}, {"GROUP"}, {"DELIVERIES", right}, {"REASON"}, {"VALUE"}});
   int64_t count = 0;
   while (true) {
-    const auto letters = co_await reader.read();
-    if (!letters) co_return fail_with(context, letters.error());
-    if (letters->empty()) break;
-    for (const DeadLetter& letter : *letters) {
+    const auto dead_letters = co_await reader.read();
+    if (!dead_letters) co_return fail_with(context, dead_letters.error());
+    if (dead_letters->empty()) break;
+    for (const DeadLetter& dead_letter : *dead_letters) {
       if (++count > options.count) continue;
       if (context.is_json) {
-        print_json(letter_json(letter));
+        print_json(dead_letter_json(dead_letter));
         continue;
       }
-      table.add({fmt::format("{}@{}", letter.topic.partition, letter.offset),
-                 place_text(letter.source, letter.source_offset), letter.group, letter.deliveries, letter.reason,
-                 value_text(letter)});
+      table.add({fmt::format("{}@{}", dead_letter.topic.partition, dead_letter.offset),
+                 record_position_text(dead_letter.source, dead_letter.source_offset), dead_letter.group,
+                 dead_letter.deliveries, dead_letter.reason, value_text(dead_letter)});
     }
   }
   if (context.is_json) co_return ExitCode::ok;
@@ -63,7 +63,7 @@ task<ExitCode> list(const Context& context, const ListOptions& options, client::
   }
   print(table.to_string());
   if (count > options.count)
-    print(fmt::format("{} more not shown. Use -n to raise the limit.\n", count_text(count - options.count)));
+    print(fmt::format("{} more not shown. Use -n to raise the limit.\n", format_count(count - options.count)));
   co_return ExitCode::ok;
 }
 
@@ -74,8 +74,8 @@ void add_dead_letter_list(Command dead_letter, Context& context) {
   Command command = dead_letter.add_command("list", "List dead letters and the reason for each");
   command.add_option("topic", options->topic, "The dead-letter topic").required();
   command.add_flag("--all", options->all, "Include dead letters that were already resent");
-  command.add_option("-n,--count", options->count, "Show at most N").not_negative().shows_default();
-  command.runs([options, &context] {
+  command.add_option("-n,--count", options->count, "Show at most N").non_negative().show_default();
+  command.set_handler([options, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list(context, *options, cluster); });
   });
 }

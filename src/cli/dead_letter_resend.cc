@@ -10,38 +10,39 @@
 
 namespace moldau::cli {
 
-static task<ExitCode> resend(const Context& context, const std::string& topic, bool skips, client::Cluster& cluster) {
-  ResendOptions options{.skips_undeliverable = skips,
-                        .on_skipped = [&context](const std::string& why) { warn(context, why); }};
-  const Resent resent = co_await resend_dead_letters(cluster, topic, std::move(options));
+static task<ExitCode> resend(const Context& context, const std::string& topic, bool skip_undeliverable,
+                             client::Cluster& cluster) {
+  ResendOptions options{.skip_undeliverable = skip_undeliverable,
+                        .on_skipped = [&context](const std::string& reason) { warn(context, reason); }};
+  const ResendResult outcome = co_await resend_dead_letters(cluster, topic, std::move(options));
   if (context.is_json)
     print_json(boost::json::object{{"topic", topic},
-                                   {"sent_back", resent.records},
-                                   {"deleted", resent.deleted},
-                                   {"undeliverable", resent.undeliverable}});
-  else if (!resent.error || resent.records > 0)
-    print(fmt::format("Resent {} record{}.\n", count_text(resent.records), resent.records == 1 ? "" : "s"));
-  if (resent.error) co_return fail_with(context, *resent.error);
-  co_return resent.deleted + resent.undeliverable > 0 ? ExitCode::failed : ExitCode::ok;
+                                   {"sent_back", outcome.records},
+                                   {"deleted", outcome.deleted},
+                                   {"undeliverable", outcome.undeliverable}});
+  else if (!outcome.error || outcome.records > 0)
+    print(fmt::format("Resent {} record{}.\n", format_count(outcome.records), outcome.records == 1 ? "" : "s"));
+  if (outcome.error) co_return fail_with(context, *outcome.error);
+  co_return outcome.deleted + outcome.undeliverable > 0 ? ExitCode::failed : ExitCode::ok;
 }
 
 void add_dead_letter_resend(Command dead_letter, Context& context) {
   auto topic = std::make_shared<std::string>();
-  auto skips = std::make_shared<bool>(false);
-  auto is_sure = std::make_shared<bool>(false);
+  auto skip_undeliverable = std::make_shared<bool>(false);
+  auto assume_yes = std::make_shared<bool>(false);
   Command command = dead_letter.add_command("resend", "Resend dead-lettered records to their source topics");
   command.add_option("topic", *topic, "The dead-letter topic").required();
-  command.add_flag("--skip-undeliverable", *skips,
+  command.add_flag("--skip-undeliverable", *skip_undeliverable,
                    "Skip dead letters whose source topic no longer exists or rejects them as too large");
-  command.add_flag("-y,--yes", *is_sure, "Do not ask for confirmation");
-  command.runs([topic, skips, is_sure, &context] {
-    if (!confirm(*is_sure,
+  command.add_flag("-y,--yes", *assume_yes, "Do not ask for confirmation");
+  command.set_handler([topic, skip_undeliverable, assume_yes, &context] {
+    if (!confirm(*assume_yes,
                  fmt::format(
                      "Resend all records of {}? Every group that consumes their source topics will receive them again",
                      printable(*topic))))
       return ExitCode::failed;
-    return run_with_cluster(context,
-                            [&](client::Cluster& cluster) { return resend(context, *topic, *skips, cluster); });
+    return run_with_cluster(
+        context, [&](client::Cluster& cluster) { return resend(context, *topic, *skip_undeliverable, cluster); });
   });
 }
 

@@ -13,7 +13,7 @@ using client::DeadLetter;
 using client::task;
 using client::TopicPartition;
 
-task<client_result<>> DeadLetterReader::begin(bool from_first) {
+task<client_result<>> DeadLetterReader::begin(bool from_beginning) {
   MOLDAU_CO_TRY(const auto topic, co_await cluster_.topic(topic_));
   std::vector<client::OffsetQuery> queries;
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
@@ -25,12 +25,12 @@ task<client_result<>> DeadLetterReader::begin(bool from_first) {
     if (found[i].error) co_return fail(*found[i].error);
     (i % 2 == 0 ? positions_ : ends_)[found[i].partition] = found[i].offset;
   }
-  if (!from_first) {
+  if (!from_beginning) {
     MOLDAU_CO_TRY(const auto resent,
                   co_await client::committed_offsets(cluster_, std::string(client::resending_group)));
-    for (const client::CommittedOffset& one : resent)
-      if (const auto at = positions_.find(one.partition); at != positions_.end())
-        at->second = std::max(at->second, one.offset);
+    for (const client::CommittedOffset& entry : resent)
+      if (const auto it = positions_.find(entry.partition); it != positions_.end())
+        it->second = std::max(it->second, entry.offset);
   }
   for (const auto& [partition, offset] : positions_)
     if (offset < ends_[partition]) fetcher_.assign(partition, offset);
@@ -38,26 +38,26 @@ task<client_result<>> DeadLetterReader::begin(bool from_first) {
 }
 
 task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read(int64_t deadline_ms) {
-  std::vector<DeadLetter> letters;
-  while (letters.empty() && !fetcher_.positions().empty()) {
+  std::vector<DeadLetter> dead_letters;
+  while (dead_letters.empty() && !fetcher_.positions().empty()) {
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher_.poll(500));
-    for (const client::FetchedPartition& one : fetched) {
-      const int64_t end = ends_[one.partition];
-      for (const client::FetchedRecord& record : one.records) {
+    for (const client::FetchedPartition& entry : fetched) {
+      const int64_t end = ends_[entry.partition];
+      for (const client::FetchedRecord& record : entry.records) {
         if (record.offset >= end) break;
-        auto letter = client::read_dead_letter(one.partition, record);
-        if (letter)
-          letters.push_back(*std::move(letter));
+        auto dead_letter = client::read_dead_letter(entry.partition, record);
+        if (dead_letter)
+          dead_letters.push_back(*std::move(dead_letter));
         else if (!co_await may_skip_strays())
-          co_return fail(std::move(letter).error());
+          co_return fail(std::move(dead_letter).error());
       }
-      if (one.error && !client::is_worth_retrying(*one.error)) co_return fail(*one.error);
-      positions_[one.partition] = std::min(one.next_offset, end);
-      if (one.next_offset >= end) fetcher_.unassign(one.partition);
+      if (entry.error && !client::should_retry(*entry.error)) co_return fail(*entry.error);
+      positions_[entry.partition] = std::min(entry.next_offset, end);
+      if (entry.next_offset >= end) fetcher_.unassign(entry.partition);
     }
     if (cluster_.environment().uptime_ms() >= deadline_ms) break;
   }
-  co_return letters;
+  co_return dead_letters;
 }
 
 int64_t DeadLetterReader::unread() const {
@@ -70,27 +70,28 @@ int64_t DeadLetterReader::unread() const {
 // other topic, such a record means that the user specified the wrong topic. If the topic config cannot be read, for
 // example without DescribeConfigs permission, the topic name decides.
 task<bool> DeadLetterReader::may_skip_strays() {
-  if (!takes_dead_letters_) {
-    const std::string name(client::takes_dead_letters_config);
-    auto configs = co_await client::configs_of_topics(cluster_, {topic_}, {name});
-    takes_dead_letters_ =
-        configs ? (*configs)[topic_][name].value == "true" : topic_.starts_with(client::usual_dead_letter_prefix);
+  if (!is_dead_letter_topic_) {
+    const std::string name(client::dead_letter_enable_config);
+    auto configs = co_await client::describe_topic_configs(cluster_, {topic_}, {name});
+    is_dead_letter_topic_ =
+        configs ? (*configs)[topic_][name].value == "true" : topic_.starts_with(client::default_dead_letter_prefix);
   }
-  co_return takes_dead_letters_;
+  co_return is_dead_letter_topic_;
 }
 
-boost::json::object letter_json(const DeadLetter& letter) {
-  boost::json::object json{
-      {"partition", letter.topic.partition},
-      {"offset", letter.offset},
-      {"timestamp", letter.timestamp_ms},
-      {"group", letter.group},
-      {"reason", letter.reason},
-      {"deliveries", letter.deliveries},
-      {"source",
-       {{"topic", letter.source.topic}, {"partition", letter.source.partition}, {"offset", letter.source_offset}}}};
-  if (letter.record.key) json["key"] = printable(as_text(*letter.record.key));
-  if (letter.record.value) json["value"] = printable(as_text(*letter.record.value));
+boost::json::object dead_letter_json(const DeadLetter& dead_letter) {
+  boost::json::object json{{"partition", dead_letter.topic.partition},
+                           {"offset", dead_letter.offset},
+                           {"timestamp", dead_letter.timestamp_ms},
+                           {"group", dead_letter.group},
+                           {"reason", dead_letter.reason},
+                           {"deliveries", dead_letter.deliveries},
+                           {"source",
+                            {{"topic", dead_letter.source.topic},
+                             {"partition", dead_letter.source.partition},
+                             {"offset", dead_letter.source_offset}}}};
+  if (dead_letter.record.key) json["key"] = printable(as_text(*dead_letter.record.key));
+  if (dead_letter.record.value) json["value"] = printable(as_text(*dead_letter.record.value));
   return json;
 }
 

@@ -18,7 +18,7 @@ class DeadLetterReader {
       : cluster_(cluster), topic_(std::move(topic)), fetcher_(cluster, committed_only(options)) {}
 
   // Skips dead letters that were already resent, unless `from_beginning` is set.
-  client::task<client::client_result<>> begin(bool from_first);
+  client::task<client::client_result<>> begin(bool from_beginning);
   // Returns the next dead letters. The result is empty at the end of the topic, or if none were found before the
   // environment's uptime reached `deadline_ms`.
   client::task<client::client_result<std::vector<client::DeadLetter>>> read(int64_t deadline_ms = INT64_MAX);
@@ -37,9 +37,9 @@ class DeadLetterReader {
   client::Fetcher fetcher_;
   std::map<client::TopicPartition, int64_t> positions_;
   std::map<client::TopicPartition, int64_t> ends_;
-  bool takes_dead_letters_ = false;  // cached from the topic config
+  bool is_dead_letter_topic_ = false;  // cached from the topic config
 };
 
-[[nodiscard]] boost::json::object letter_json(const client::DeadLetter& letter);
+[[nodiscard]] boost::json::object dead_letter_json(const client::DeadLetter& dead_letter);
 
 }  // namespace moldau::cli

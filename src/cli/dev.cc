@@ -30,36 +30,35 @@ struct DevOptions {
   std::vector<std::string> overrides;
 };
 
-constexpr std::string_view folder_prefix = "moldau-dev-";
-constexpr uintmax_t least_memory_bytes = 1 << 30;
+constexpr std::string_view dev_directory_prefix = "moldau-dev-";
+constexpr uintmax_t min_tmpfs_bytes = 1 << 30;
 
 // Prefers tmpfs if it has enough space: containers often limit /dev/shm to 64 MB.
-fs::path place_for_data() {
+fs::path dev_base_directory() {
   const fs::path memory = "/dev/shm";
   std::error_code error;
   const fs::space_info space = fs::space(memory, error);
-  return !error && space.available >= least_memory_bytes && access(memory.c_str(), W_OK) == 0
-             ? memory
-             : fs::temp_directory_path();
+  return !error && space.available >= min_tmpfs_bytes && access(memory.c_str(), W_OK) == 0 ? memory
+                                                                                           : fs::temp_directory_path();
 }
 
 // A running broker holds the lock, so an unlocked directory was left by a killed one. Returns the file descriptor that
 // holds the lock, or -1 if it cannot be acquired.
-int lock_folder(const fs::path& folder) {
-  const int file = open((folder / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+int lock_dev_directory(const fs::path& directory) {
+  const int file = open((directory / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0) return file;
   if (file >= 0) close(file);
   return -1;
 }
 
-void remove_left_folders(const fs::path& place) {
+void remove_stale_directories(const fs::path& base_directory) {
   std::error_code error;
   // A newer directory may belong to a broker that is about to lock it.
-  const auto youngest = fs::file_time_type::clock::now() - std::chrono::minutes(1);
-  for (const fs::directory_entry& entry : fs::directory_iterator(place, error)) {
-    if (!entry.path().filename().string().starts_with(folder_prefix)) continue;
-    if (const auto changed = entry.last_write_time(error); error || changed > youngest) continue;
-    if (const int lock = lock_folder(entry.path()); lock >= 0) {
+  const auto cutoff = fs::file_time_type::clock::now() - std::chrono::minutes(1);
+  for (const fs::directory_entry& entry : fs::directory_iterator(base_directory, error)) {
+    if (!entry.path().filename().string().starts_with(dev_directory_prefix)) continue;
+    if (const auto mtime = entry.last_write_time(error); error || mtime > cutoff) continue;
+    if (const int lock = lock_dev_directory(entry.path()); lock >= 0) {
       fs::remove_all(entry.path(), error);
       close(lock);
     }
@@ -68,15 +67,15 @@ void remove_left_folders(const fs::path& place) {
 
 // Whether the original parent has already exited and this process was reparented. A process starts in its parent's
 // session and can leave it only by becoming a session leader.
-bool is_adopted(pid_t parent) {
+bool is_orphaned(pid_t parent) {
   const pid_t session = getsid(0);
-  const pid_t session_of_parent = getsid(parent);
-  return parent > 0 && session_of_parent >= 0 && session != getpid() && session != session_of_parent;
+  const pid_t parent_session = getsid(parent);
+  return parent > 0 && parent_session >= 0 && session != getpid() && session != parent_session;
 }
 
 // Polls from a thread, because PR_SET_PDEATHSIG fires when the parent thread exits, not the parent process.
-std::jthread end_with_parent(fs::path folder, pid_t parent) {
-  return std::jthread([folder = std::move(folder), parent](const std::stop_token& stop) {
+std::jthread exit_with_parent(fs::path directory, pid_t parent) {
+  return std::jthread([directory = std::move(directory), parent](const std::stop_token& stop) {
     std::mutex mutex;
     std::condition_variable_any never;
     std::unique_lock lock(mutex);
@@ -85,28 +84,28 @@ std::jthread end_with_parent(fs::path folder, pid_t parent) {
       if (stop.stop_requested()) return;
     }
     std::error_code ignored;
-    fs::remove_all(folder, ignored);
+    fs::remove_all(directory, ignored);
     _exit(0);
   });
 }
 
 ExitCode run_dev(const DevOptions& options) {
   const pid_t parent = getppid();
-  if (is_adopted(parent)) {
+  if (is_orphaned(parent)) {
     fmt::print(stderr, "moldau: the parent process has already exited; not starting the broker\n");
     return ExitCode::failed;
   }
-  const fs::path place = place_for_data();
-  remove_left_folders(place);
-  std::string folder = place / (std::string(folder_prefix) + "XXXXXX");
+  const fs::path base_directory = dev_base_directory();
+  remove_stale_directories(base_directory);
+  std::string directory = base_directory / (std::string(dev_directory_prefix) + "XXXXXX");
   // The lock is held until this process exits.
-  if (mkdtemp(folder.data()) == nullptr || lock_folder(folder) < 0) {
-    fmt::print(stderr, "moldau: cannot create a directory in {}\n", place.string());
+  if (mkdtemp(directory.data()) == nullptr || lock_dev_directory(directory) < 0) {
+    fmt::print(stderr, "moldau: cannot create a directory in {}\n", base_directory.string());
     return ExitCode::failed;
   }
   ConfigSource source;
   source.overrides = {fmt::format("listeners=PLAINTEXT://127.0.0.1:{}", options.port),
-                      "log.dirs=" + folder + "/data",
+                      "log.dirs=" + directory + "/data",
                       "moldau.http.listener=",
                       "moldau.shards=1",
                       "offsets.topic.num.partitions=1",
@@ -116,21 +115,21 @@ ExitCode run_dev(const DevOptions& options) {
   std::error_code ignored;
   auto config = load_config(source);
   if (!config) {
-    fs::remove_all(folder, ignored);
+    fs::remove_all(directory, ignored);
     return ExitCode::usage;
   }
   set_log_level(LogLevel::error);
   server::RunOptions run;
   // Start the thread no earlier than this, or it could receive the signals that the node waits for.
-  run.on_starting = [folder, parent](server::Node&) -> std::shared_ptr<void> {
-    return std::make_shared<std::jthread>(end_with_parent(folder, parent));
+  run.on_starting = [directory, parent](server::Node&) -> std::shared_ptr<void> {
+    return std::make_shared<std::jthread>(exit_with_parent(directory, parent));
   };
   run.on_ready = [](server::Node& node) {
     fmt::print("{}\n", node.listeners()->addresses.front().to_string());
     std::fflush(stdout);
   };
   const auto outcome = server::run_server(std::move(*config), std::move(run));
-  fs::remove_all(folder, ignored);
+  fs::remove_all(directory, ignored);
   if (outcome) return ExitCode::ok;
   fmt::print(stderr, "moldau: {}\n", outcome.error());
   return ExitCode::failed;
@@ -145,7 +144,7 @@ void add_dev(Command app) {
       "Run a throwaway broker for tests: prints its address, keeps its data in memory, exits with its parent process");
   command.add_option("--port", options->port, "Listener port (default: any free port)").between(0, 65535);
   command.add_option("--override", options->overrides, "Override a node setting, KEY=VALUE; may be repeated");
-  command.runs([options] { return run_dev(*options); });
+  command.set_handler([options] { return run_dev(*options); });
 }
 
 }  // namespace moldau::cli

@@ -32,11 +32,11 @@ std::vector<std::string> row_of(const client::LogDirectoryMetadata& directory) {
     size_bytes += replica.size_bytes;
     moving += replica.is_future ? 1 : 0;
   }
-  const auto size = [](int64_t bytes) { return bytes < 0 ? "-" : size_text(static_cast<uint64_t>(bytes)); };
+  const auto size = [](int64_t bytes) { return bytes < 0 ? "-" : format_size(static_cast<uint64_t>(bytes)); };
   return {directory.path,
           directory.is_cordoned ? "cordoned" : "online",
-          count_text(static_cast<int64_t>(directory.replicas.size()) - moving),
-          count_text(moving),
+          format_count(static_cast<int64_t>(directory.replicas.size()) - moving),
+          format_count(moving),
           size(size_bytes),
           size(directory.usable_bytes)};
 }
@@ -63,7 +63,7 @@ task<ExitCode> list_directories(const Context& context, client::Cluster& cluster
   for (const auto& directory : *directories)
     for (const auto& replica : directory.replicas)
       if (replica.is_future)
-        moves.add({fmt::format("{}-{}", replica.topic, replica.partition), directory.path, count_text(replica.lag)});
+        moves.add({fmt::format("{}-{}", replica.topic, replica.partition), directory.path, format_count(replica.lag)});
   if (!moves.is_empty()) print("\n" + moves.to_string());
   co_return ExitCode::ok;
 }
@@ -73,7 +73,7 @@ task<ExitCode> list_directories(const Context& context, client::Cluster& cluster
 void add_directory_list(Command directory, Context& context) {
   Command command =
       directory.add_command("list", "List log directories, their partitions and size, and moves in progress");
-  command.runs([&context] {
+  command.set_handler([&context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list_directories(context, cluster); });
   });
 }

@@ -8,30 +8,31 @@ static MetricFamily gauge(std::string name, std::string help, double value) {
   return {.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {{.value = value}}};
 }
 
-void DoctorMetrics::set(const doctor::Facts& facts, const doctor::Findings& findings) {
+void DoctorMetrics::set(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings) {
   MetricFamily found{
       .name = "moldau_doctor_finding", .help = "1 for each finding of moldau doctor.", .kind = MetricKind::gauge};
   std::vector<std::string> problems;
-  for (const doctor::Finding& one : findings) {
-    MetricLabels labels{{"severity", std::string(name_of(one.severity))}, {"pitfall", std::string(one.pitfall)}};
-    if (!one.subject.topic.empty()) labels.emplace_back("topic", one.subject.topic);
-    if (one.subject.partition >= 0) labels.emplace_back("partition", std::to_string(one.subject.partition));
-    if (!one.subject.group.empty()) labels.emplace_back("group", one.subject.group);
+  for (const doctor::Finding& finding : findings) {
+    MetricLabels labels{{"severity", std::string(name_of(finding.severity))},
+                        {"pitfall", std::string(finding.pitfall)}};
+    if (!finding.subject.topic.empty()) labels.emplace_back("topic", finding.subject.topic);
+    if (finding.subject.partition >= 0) labels.emplace_back("partition", std::to_string(finding.subject.partition));
+    if (!finding.subject.group.empty()) labels.emplace_back("group", finding.subject.group);
     found.samples.push_back({.labels = std::move(labels), .value = 1});
-    if (one.severity != doctor::Severity::notice) problems.push_back(one.summary);
+    if (finding.severity != doctor::Severity::notice) problems.push_back(finding.summary);
   }
-  size_t unseen = 0;
-  for (const auto& [reason, names] : facts.unseen) unseen += names.size();
+  size_t skipped = 0;
+  for (const auto& [reason, names] : snapshot.not_examined) skipped += names.size();
   std::vector<MetricFamily> families;
   // Merges findings with identical labels, such as two config findings that each cover many topics.
   merge_metrics(families, {std::move(found)});
   families.push_back(gauge("moldau_doctor_examination_timestamp_seconds",
                            "Unix time at which the last doctor run completed.",
-                           static_cast<double>(facts.now_ms) / 1000));
+                           static_cast<double>(snapshot.now_ms) / 1000));
   families.push_back(
       gauge("moldau_doctor_not_examined",
             "Number of brokers, topics and groups skipped because they did not respond or access was denied.",
-            static_cast<double>(unseen)));
+            static_cast<double>(skipped)));
   const std::lock_guard lock(mutex_);
   families_ = std::move(families);
   problems_ = std::move(problems);

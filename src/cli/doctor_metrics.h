@@ -15,7 +15,7 @@ namespace moldau::cli {
 
 class DoctorMetrics final : public admin::MetricsSource {
  public:
-  void set(const doctor::Facts& facts, const doctor::Findings& findings);
+  void set(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings);
 
   std::vector<MetricFamily> collect(admin::Detail detail) override;
   Readiness readiness() override;

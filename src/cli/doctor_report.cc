@@ -13,19 +13,19 @@
 
 namespace moldau::cli {
 
-using doctor::Facts;
+using doctor::ClusterSnapshot;
 using doctor::Finding;
 using doctor::Findings;
 
 namespace {
 
-constexpr size_t shown_of_a_kind = 5;  // after an outage, hundreds of groups may be lagging
+constexpr size_t max_findings_per_kind = 5;  // after an outage, hundreds of groups may be lagging
 
 std::string text_of(const Finding& finding) {
   std::string text =
       fmt::format("{}: {}\n  {}\n", name_of(finding.severity), finding.pitfall, printable(finding.summary));
   for (const std::string& line : finding.evidence) text += fmt::format("    {}\n", printable(line));
-  for (const std::string& line : finding.cure) text += fmt::format("  -> {}\n", printable(line));
+  for (const std::string& line : finding.remedies) text += fmt::format("  -> {}\n", printable(line));
   return text + "\n";
 }
 
@@ -34,102 +34,103 @@ boost::json::array to_json(const std::vector<std::string>& lines) {
 }
 
 // The offset of the first record that the finding's group has not consumed.
-std::optional<int64_t> unread_offset(const Facts& facts, const doctor::Subject& subject) {
-  const auto group = facts.groups.find(subject.group);
-  if (group == facts.groups.end()) return std::nullopt;
+std::optional<int64_t> unread_offset(const ClusterSnapshot& snapshot, const doctor::Subject& subject) {
+  const auto group = snapshot.groups.find(subject.group);
+  if (group == snapshot.groups.end()) return std::nullopt;
   const auto position = group->second.positions.find({subject.topic, subject.partition});
   if (position == group->second.positions.end() || !position->second.next) return std::nullopt;
   return position->second.next->offset;
 }
 
-boost::json::object to_json(const Facts& facts, const Finding& finding) {
+boost::json::object to_json(const ClusterSnapshot& snapshot, const Finding& finding) {
   boost::json::object json{{"severity", name_of(finding.severity)}, {"pitfall", finding.pitfall}};
   if (!finding.subject.topic.empty()) json["topic"] = finding.subject.topic;
   if (finding.subject.partition >= 0) json["partition"] = finding.subject.partition;
   if (!finding.subject.group.empty()) json["group"] = finding.subject.group;
-  if (const auto offset = unread_offset(facts, finding.subject)) json["offset"] = *offset;
+  if (const auto offset = unread_offset(snapshot, finding.subject)) json["offset"] = *offset;
   json["summary"] = finding.summary;
   json["evidence"] = to_json(finding.evidence);
-  json["cure"] = to_json(finding.cure);
+  json["cure"] = to_json(finding.remedies);
   return json;
 }
 
 // Totals over the partitions of a schedule topic whose leaders responded.
-struct WaitingRecords {
+struct PendingRecordCounts {
   int64_t count = 0;
   int64_t due_count = 0;
   std::optional<int64_t> next_due_ms;
 };
 
-std::map<std::string, WaitingRecords> waiting_by_topic(const Facts& facts) {
-  std::map<std::string, WaitingRecords> topics;
-  for (const auto& [name, topic] : facts.topics)
+std::map<std::string, PendingRecordCounts> pending_by_topic(const ClusterSnapshot& snapshot) {
+  std::map<std::string, PendingRecordCounts> topics;
+  for (const auto& [name, topic] : snapshot.topics)
     for (const auto& [index, status] : topic.schedules) {
       if (status.waiting_count < 0) continue;
-      WaitingRecords& waiting = topics[name];
-      waiting.count += status.waiting_count;
-      waiting.due_count += status.due_count;
+      PendingRecordCounts& pending = topics[name];
+      pending.count += status.waiting_count;
+      pending.due_count += status.due_count;
       if (status.next_due_timestamp >= 0)
-        waiting.next_due_ms = std::min(waiting.next_due_ms.value_or(INT64_MAX), status.next_due_timestamp);
+        pending.next_due_ms = std::min(pending.next_due_ms.value_or(INT64_MAX), status.next_due_timestamp);
     }
   return topics;
 }
 
 }  // namespace
 
-std::string doctor_report(const Facts& facts, const Findings& findings) {
+std::string doctor_report(const ClusterSnapshot& snapshot, const Findings& findings) {
   std::string text;
   std::map<std::string_view, size_t> counts;
   for (const Finding& finding : findings)
-    if (++counts[finding.pitfall] <= shown_of_a_kind) text += text_of(finding);
+    if (++counts[finding.pitfall] <= max_findings_per_kind) text += text_of(finding);
   for (const auto& [pitfall, count] : counts)
-    if (count > shown_of_a_kind)
-      text += fmt::format("{} of {} findings about {} are shown; --json lists all.\n\n", shown_of_a_kind,
-                          count_text(static_cast<int64_t>(count)), pitfall);
-  const std::string_view scope = facts.unseen.empty() ? "" : ", as far as could be checked";
+    if (count > max_findings_per_kind)
+      text += fmt::format("{} of {} findings about {} are shown; --json lists all.\n\n", max_findings_per_kind,
+                          format_count(static_cast<int64_t>(count)), pitfall);
+  const std::string_view scope = snapshot.not_examined.empty() ? "" : ", as far as could be checked";
   if (findings.empty())
     text += fmt::format("Healthy{}: nothing found.\n", scope);
   else if (doctor::is_healthy(findings))
     text += fmt::format("Healthy{}, apart from notices.\n", scope);
-  for (const auto& [name, waiting] : waiting_by_topic(facts))
-    if (waiting.count > 0)
-      text += fmt::format("Pending in {}: {}, {} due{}.\n", printable(name),
-                          counted(static_cast<size_t>(waiting.count), "record"), count_text(waiting.due_count),
-                          waiting.next_due_ms ? "; the next due time is " + instant_text(*waiting.next_due_ms) : "");
-  text +=
-      fmt::format("Examined {}, {} and {}; sampled {} ({}) from the last {}.\n",
-                  counted(facts.brokers.size(), "broker"), counted(facts.topics.size(), "topic"),
-                  counted(facts.groups.size(), "group"), counted(static_cast<size_t>(facts.sampled_records), "record"),
-                  size_text(static_cast<uint64_t>(facts.sampled_bytes)), duration_text(facts.window_ms));
-  for (const auto& [reason, names] : facts.unseen)
+  for (const auto& [name, pending] : pending_by_topic(snapshot))
+    if (pending.count > 0)
+      text +=
+          fmt::format("Pending in {}: {}, {} due{}.\n", printable(name),
+                      pluralize(static_cast<size_t>(pending.count), "record"), format_count(pending.due_count),
+                      pending.next_due_ms ? "; the next due time is " + format_timestamp(*pending.next_due_ms) : "");
+  text += fmt::format("Examined {}, {} and {}; sampled {} ({}) from the last {}.\n",
+                      pluralize(snapshot.brokers.size(), "broker"), pluralize(snapshot.topics.size(), "topic"),
+                      pluralize(snapshot.groups.size(), "group"),
+                      pluralize(static_cast<size_t>(snapshot.sampled_records), "record"),
+                      format_size(static_cast<uint64_t>(snapshot.sampled_bytes)), format_duration(snapshot.window_ms));
+  for (const auto& [reason, names] : snapshot.not_examined)
     text +=
         printable(fmt::format("Not examined: {}: {}", doctor::list_of({names.begin(), names.end()}), reason)) + "\n";
   return text;
 }
 
-boost::json::object doctor_json(const Facts& facts, const Findings& findings) {
+boost::json::object doctor_json(const ClusterSnapshot& snapshot, const Findings& findings) {
   boost::json::array found;
-  for (const Finding& finding : findings) found.push_back(to_json(facts, finding));
-  boost::json::array unseen;
-  for (const auto& [reason, names] : facts.unseen)
-    unseen.push_back(boost::json::object{{"reason", reason}, {"names", to_json({names.begin(), names.end()})}});
+  for (const Finding& finding : findings) found.push_back(to_json(snapshot, finding));
+  boost::json::array skipped;
+  for (const auto& [reason, names] : snapshot.not_examined)
+    skipped.push_back(boost::json::object{{"reason", reason}, {"names", to_json({names.begin(), names.end()})}});
   boost::json::array schedules;
-  for (const auto& [name, waiting] : waiting_by_topic(facts))
+  for (const auto& [name, pending] : pending_by_topic(snapshot))
     schedules.push_back(
         boost::json::object{{"topic", name},
-                            {"waiting", waiting.count},
-                            {"due", waiting.due_count},
-                            {"next_due_ms", waiting.next_due_ms ? boost::json::value(*waiting.next_due_ms) : nullptr}});
+                            {"waiting", pending.count},
+                            {"due", pending.due_count},
+                            {"next_due_ms", pending.next_due_ms ? boost::json::value(*pending.next_due_ms) : nullptr}});
   return {{"healthy", doctor::is_healthy(findings)},
           {"findings", std::move(found)},
           {"schedules", std::move(schedules)},
-          {"not_examined", std::move(unseen)},
-          {"examined", boost::json::object{{"brokers", facts.brokers.size()},
-                                           {"topics", facts.topics.size()},
-                                           {"groups", facts.groups.size()},
-                                           {"sampled_records", facts.sampled_records},
-                                           {"sampled_bytes", facts.sampled_bytes},
-                                           {"window_ms", facts.window_ms}}}};
+          {"not_examined", std::move(skipped)},
+          {"examined", boost::json::object{{"brokers", snapshot.brokers.size()},
+                                           {"topics", snapshot.topics.size()},
+                                           {"groups", snapshot.groups.size()},
+                                           {"sampled_records", snapshot.sampled_records},
+                                           {"sampled_bytes", snapshot.sampled_bytes},
+                                           {"window_ms", snapshot.window_ms}}}};
 }
 
 }  // namespace moldau::cli

@@ -8,7 +8,8 @@
 
 namespace moldau::cli {
 
-[[nodiscard]] std::string doctor_report(const doctor::Facts& facts, const doctor::Findings& findings);
-[[nodiscard]] boost::json::object doctor_json(const doctor::Facts& facts, const doctor::Findings& findings);
+[[nodiscard]] std::string doctor_report(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings);
+[[nodiscard]] boost::json::object doctor_json(const doctor::ClusterSnapshot& snapshot,
+                                              const doctor::Findings& findings);
 
 }  // namespace moldau::cli

@@ -12,6 +12,6 @@ namespace moldau::cli {
 // set.
 [[nodiscard]] result<std::vector<std::string>, std::string> format_storage(const metadata::NodeConfig& config,
                                                                            const replicas::StorageFormat& format,
-                                                                           bool ignores_formatted);
+                                                                           bool ignore_formatted);
 
 }  // namespace moldau::cli

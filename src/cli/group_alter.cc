@@ -43,11 +43,11 @@ void add_group_alter(Command group, Context& context) {
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
-  command.runs([options, &context] {
+  command.set_handler([options, &context] {
     const auto changes = config_changes(context, options->set, options->unset);
     if (!changes) return ExitCode::usage;
     if (changes->empty()) {
-      complain(context, "nothing to change", "Specify --set key=value or --unset key");
+      print_error(context, "nothing to change", "Specify --set key=value or --unset key");
       return ExitCode::usage;
     }
     return run_with_cluster(

@@ -14,7 +14,7 @@ namespace {
 
 struct GroupDeleteOptions {
   std::vector<std::string> names;
-  bool is_sure = false;
+  bool assume_yes = false;
 };
 
 task<ExitCode> remove(const Context& context, const GroupDeleteOptions& options, client::Cluster& cluster) {
@@ -40,9 +40,9 @@ void add_group_delete(Command group, Context& context) {
   auto options = std::make_shared<GroupDeleteOptions>();
   Command command = group.add_command("delete", "Delete groups that have no members, with their offsets");
   command.add_option("name", options->names, "Groups to delete").required();
-  command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
-  command.runs([options, &context] {
-    if (!confirm(options->is_sure,
+  command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
+  command.set_handler([options, &context] {
+    if (!confirm(options->assume_yes,
                  fmt::format("Delete {} with all committed offsets?", fmt::join(options->names, ", "))))
       return ExitCode::failed;
     return run_with_cluster(context, [&](client::Cluster& cluster) { return remove(context, *options, cluster); });

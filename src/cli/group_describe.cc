@@ -13,8 +13,8 @@ namespace moldau::cli {
 namespace {
 
 // A group can be configured before its first member joins.
-task<void> show_settings_of_future_group(client::Cluster& cluster, std::string name) {
-  const auto settings = co_await client::configs_of_group(cluster, name);
+task<void> show_preconfigured_settings(client::Cluster& cluster, std::string name) {
+  const auto settings = co_await client::fetch_group_config(cluster, name);
   if (const std::string text = settings ? group_settings_text(*settings) : ""; !text.empty())
     print("Group " + printable(name) + " (settings apply once a member joins)\n" + text);
 }
@@ -29,13 +29,13 @@ task<ExitCode> describe_named_groups(const Context& context, const std::vector<s
       exit_code = fail_with(context, group.error());
       if (exit_code == ExitCode::cannot_connect) co_return exit_code;
       if (group.error().code == protocol::ErrorCode::group_id_not_found && !context.is_json)
-        co_await show_settings_of_future_group(cluster, name);
+        co_await show_preconfigured_settings(cluster, name);
       continue;
     }
     const auto lags = co_await group_lag(cluster, *group);
     if (!lags) co_return fail_with(context, lags.error());
     // Best effort: the caller may lack DescribeConfigs permission, and brokers before Kafka 4.0 have no group configs.
-    const auto settings = co_await client::configs_of_group(cluster, name);
+    const auto settings = co_await client::fetch_group_config(cluster, name);
     if (context.is_json) {
       boost::json::object json = group_json(*group, *lags);
       json["settings"] = settings ? boost::json::value(settings_json(std::views::values(*settings))) : nullptr;
@@ -54,7 +54,7 @@ void add_group_describe(Command group, Context& context) {
   auto names = std::make_shared<std::vector<std::string>>();
   Command command = group.add_command("describe", "Show members, settings, offsets, lag and in-flight records");
   command.add_option("name", *names, "Groups to describe").required();
-  command.runs([names, &context] {
+  command.set_handler([names, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return describe_named_groups(context, *names, cluster); });
   });

@@ -18,27 +18,27 @@ constexpr int fetch_rounds = 20;
 task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
   // The broker returns at least one full batch regardless of the limit (KIP-74).
   client::Fetcher fetcher(cluster, client::for_preview({.partition_max_bytes = 1, .first_record_only = true}, 0));
-  std::map<client::TopicPartition, PartitionLag*> open;
+  std::map<client::TopicPartition, PartitionLag*> pending;
   for (PartitionLag& lag : lags) {
     if (lag.records() == 0) lag.age_ms = 0;
     if (lag.records() <= 0) continue;
-    open[lag.partition] = &lag;
+    pending[lag.partition] = &lag;
     fetcher.assign(lag.partition, std::max(lag.committed, lag.start));
   }
   const int64_t now_ms = cluster.environment().wall_clock_ms();
-  for (int round = 0; round < fetch_rounds && !open.empty(); round += fetcher.has_buffered_records() ? 0 : 1) {
+  for (int round = 0; round < fetch_rounds && !pending.empty(); round += fetcher.has_buffered_records() ? 0 : 1) {
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(500));
-    for (const auto& one : fetched) {
-      const auto at = open.find(one.partition);
-      if (at == open.end()) continue;
-      const bool is_at_end = one.next_offset >= at->second->end;
-      if (one.records.empty() && !one.error && !is_at_end) continue;  // control records, or nothing yet
-      if (!one.records.empty() && one.records.front().timestamp_ms >= 0)
-        at->second->age_ms = std::max<int64_t>(0, now_ms - one.records.front().timestamp_ms);
-      else if (one.records.empty() && !one.error)
-        at->second->age_ms = 0;
-      fetcher.unassign(one.partition);
-      open.erase(at);
+    for (const auto& entry : fetched) {
+      const auto it = pending.find(entry.partition);
+      if (it == pending.end()) continue;
+      const bool is_at_end = entry.next_offset >= it->second->end;
+      if (entry.records.empty() && !entry.error && !is_at_end) continue;  // control records, or nothing yet
+      if (!entry.records.empty() && entry.records.front().timestamp_ms >= 0)
+        it->second->age_ms = std::max<int64_t>(0, now_ms - entry.records.front().timestamp_ms);
+      else if (entry.records.empty() && !entry.error)
+        it->second->age_ms = 0;
+      fetcher.unassign(entry.partition);
+      pending.erase(it);
     }
   }
   co_return client_result<>{};
@@ -51,12 +51,12 @@ task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescripti
     if (!lag.error) partitions.push_back(lag.partition);
   auto found = co_await client::records_in_flight(cluster, group.id, std::move(partitions));
   for (PartitionLag& lag : lags) {
-    const auto one = found.find(lag.partition);
-    if (one == found.end()) continue;
+    const auto it = found.find(lag.partition);
+    if (it == found.end()) continue;
     // The partition leader learns of an offset reset only when the next member fetches.
-    const auto& ranges = one->second.ranges;
+    const auto& ranges = it->second.ranges;
     const bool is_stale = group.members.empty() && !ranges.empty() && ranges.front().first_offset != lag.committed;
-    lag.in_flight = is_stale ? client::InFlight{} : std::move(one->second);
+    lag.in_flight = is_stale ? client::InFlight{} : std::move(it->second);
   }
 }
 
@@ -64,14 +64,14 @@ task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescripti
 
 task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluster, client::GroupDescription group) {
   std::map<client::TopicPartition, PartitionLag> by_partition;
-  const bool is_shared = group.type == client::share_group_type;
+  const bool is_share_group = group.type == client::share_group_type;
   MOLDAU_CO_TRY(const auto committed, co_await client::offsets_of(cluster, group.id, group.type));
   for (const auto& offset : committed) {
     by_partition[offset.partition].committed = offset.offset;
-    by_partition[offset.partition].left = offset.left;
+    by_partition[offset.partition].share_lag = offset.lag;
   }
   for (const auto& member : group.members) {
-    if (is_shared) {  // partitions have no single owner
+    if (is_share_group) {  // partitions have no single owner
       for (const auto& partition : member.assignment) by_partition[partition];
       continue;
     }
@@ -96,7 +96,7 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
     else
       lags[i].end = end.offset;
   }
-  if (is_shared) co_await find_in_flight(cluster, group, lags);
+  if (is_share_group) co_await find_in_flight(cluster, group, lags);
   MOLDAU_CO_CHECK(co_await find_ages(cluster, lags));
   co_return lags;
 }

@@ -12,8 +12,8 @@ namespace moldau::cli {
 
 struct PartitionLag {
   client::TopicPartition partition;
-  int64_t committed = -1;       // offset; -1: none; in a share group: the share-partition start offset
-  std::optional<int64_t> left;  // share groups only: number of unprocessed records; -1: unknown
+  int64_t committed = -1;            // offset; -1: none; in a share group: the share-partition start offset
+  std::optional<int64_t> share_lag;  // share groups only: number of unprocessed records; -1: unknown
   int64_t start = -1;
   int64_t end = -1;
   int64_t age_ms = -1;                        // of the first unread record; -1: unknown; 0: caught up
@@ -25,7 +25,7 @@ struct PartitionLag {
   // Number of unread records (in a share group, unprocessed records); -1: unknown. Records below the log start offset
   // do not count.
   [[nodiscard]] int64_t records() const {
-    if (left) return *left;
+    if (share_lag) return *share_lag;
     if (committed < 0 || end < 0) return -1;
     return std::max<int64_t>(0, end - std::max(committed, start));
   }

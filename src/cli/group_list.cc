@@ -42,7 +42,7 @@ task<ExitCode> list_groups(const Context& context, client::Cluster& cluster) {
 
 void add_group_list(Command group, Context& context) {
   Command command = group.add_command("list", "List groups");
-  command.runs([&context] {
+  command.set_handler([&context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list_groups(context, cluster); });
   });
 }

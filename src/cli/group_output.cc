@@ -20,7 +20,7 @@ using client::GroupMember;
 using client::InFlight;
 using enum Table::Align;
 
-boost::json::value known(int64_t number) {
+boost::json::value json_or_null(int64_t number) {
   return number < 0 ? boost::json::value(nullptr) : boost::json::value(number);
 }
 
@@ -45,7 +45,7 @@ boost::json::object member_json(const GroupMember& member, const std::string& gr
                            {"assignment", partitions_json(member.assignment)}};
   if (member.instance_id) json["instance"] = *member.instance_id;
   if (member.topic_regex) json["topic_regex"] = *member.topic_regex;
-  if (member.epoch == client::away_epoch) json["away"] = true;
+  if (member.epoch == client::static_leave_epoch) json["away"] = true;
   if (member.epoch >= 0) {
     json["epoch"] = member.epoch;
     json["target"] = partitions_json(member.target);
@@ -65,7 +65,7 @@ boost::json::object in_flight_json(const InFlight& records) {
     boost::json::object json{{"first", range.first_offset},
                              {"last", range.last_offset},
                              {"state", state_name(range)},
-                             {"deliveries", range.deliveries},
+                             {"deliveries", range.delivery_count},
                              {"remaining_ms", range.remaining_ms}};
     if (!range.member_id.empty()) json["member"] = range.member_id;
     ranges.push_back(std::move(json));
@@ -77,10 +77,10 @@ boost::json::object lag_json(const PartitionLag& lag) {
   boost::json::object json{
       {"topic", lag.partition.topic},
       {"partition", lag.partition.partition},
-      {"committed", known(lag.committed)},
-      {"start", known(lag.start)},
-      {"end", known(lag.end)},
-      {"lag", known(lag.records())},
+      {"committed", json_or_null(lag.committed)},
+      {"start", json_or_null(lag.start)},
+      {"end", json_or_null(lag.end)},
+      {"lag", json_or_null(lag.records())},
       {"lag_seconds",
        lag.age_ms < 0 ? boost::json::value(nullptr) : boost::json::value(static_cast<double>(lag.age_ms) / 1000)}};
   if (!lag.member_id.empty()) json["member"] = lag.member_id;
@@ -92,12 +92,12 @@ boost::json::object lag_json(const PartitionLag& lag) {
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
 
 // Formats a pending change as "current -> target".
-std::string change_text(const std::string& now, const std::string& target) {
-  return now == target ? or_dash(now) : or_dash(now) + " -> " + or_dash(target);
+std::string change_text(const std::string& current, const std::string& target) {
+  return current == target ? or_dash(current) : or_dash(current) + " -> " + or_dash(target);
 }
 
 std::string epoch_text(const GroupMember& member) {
-  if (member.epoch == client::away_epoch) return "away";
+  if (member.epoch == client::static_leave_epoch) return "away";
   return member.epoch < 0 ? "-" : std::to_string(member.epoch);
 }
 
@@ -121,7 +121,7 @@ std::string summary_text(const GroupDescription& group) {
 std::string range_state_text(const InFlight::Range& range) {
   if (range.state == InFlight::Range::State::archiving) return "pending dead-letter topic write";
   if (range.remaining_ms == 0) return std::string(state_name(range));
-  return fmt::format("{}, {} left", state_name(range), duration_text(range.remaining_ms));
+  return fmt::format("{}, {} left", state_name(range), format_duration(range.remaining_ms));
 }
 
 // Lists the first in-flight records of each partition, which hold back the share-partition start offset.
@@ -135,22 +135,22 @@ std::string in_flight_text(const std::vector<PartitionLag>& lags) {
     waiting_for_key += lag.in_flight->waiting_for_key;
     not_listed += lag.in_flight->count - lag.in_flight->waiting_for_key;
     for (const InFlight::Range& range : lag.in_flight->ranges | std::views::take(ranges_per_partition)) {
-      std::string place = fmt::format("{}-{}@{}", lag.partition.topic, lag.partition.partition, range.first_offset);
-      if (range.last_offset > range.first_offset) place += fmt::format("..{}", range.last_offset);
-      table.add({place, std::to_string(range.deliveries), range_state_text(range), or_dash(range.member_id)});
+      std::string position = fmt::format("{}-{}@{}", lag.partition.topic, lag.partition.partition, range.first_offset);
+      if (range.last_offset > range.first_offset) position += fmt::format("..{}", range.last_offset);
+      table.add({position, std::to_string(range.delivery_count), range_state_text(range), or_dash(range.member_id)});
       not_listed -= range.last_offset - range.first_offset + 1;
     }
   }
   if (table.is_empty()) return "";
   std::string text = "\n" + table.to_string();
-  if (not_listed > 0) text += fmt::format("In flight, but not listed: {}\n", count_text(not_listed));
+  if (not_listed > 0) text += fmt::format("In flight, but not listed: {}\n", format_count(not_listed));
   if (waiting_for_key > 0)
-    text += fmt::format("Waiting for an earlier record with the same key: {}\n", count_text(waiting_for_key));
+    text += fmt::format("Waiting for an earlier record with the same key: {}\n", format_count(waiting_for_key));
   return text;
 }
 
 // The lag table for a share group, where partitions have no single owner.
-std::string shared_lags_text(const std::vector<PartitionLag>& lags) {
+std::string share_group_lags_text(const std::vector<PartitionLag>& lags) {
   if (lags.empty()) return "The group has not read anything yet.\n";
   Table table({{"TOPIC"},
                {"PARTITION", right},
@@ -162,17 +162,17 @@ std::string shared_lags_text(const std::vector<PartitionLag>& lags) {
   int64_t total = 0;
   size_t unknown = 0;
   for (const PartitionLag& lag : lags) {
-    const int64_t left = lag.records();
-    if (left < 0) ++unknown;
-    total += std::max<int64_t>(0, left);
+    const int64_t remaining = lag.records();
+    if (remaining < 0) ++unknown;
+    total += std::max<int64_t>(0, remaining);
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
-               lag.committed < 0 ? "-" : count_text(lag.committed), lag.end < 0 ? "?" : count_text(lag.end),
-               left < 0 ? "-" : count_text(left), lag.in_flight ? count_text(lag.in_flight->count) : "-",
-               lag.age_ms < 0 ? "-" : duration_text(lag.age_ms)});
+               lag.committed < 0 ? "-" : format_count(lag.committed), lag.end < 0 ? "?" : format_count(lag.end),
+               remaining < 0 ? "-" : format_count(remaining), lag.in_flight ? format_count(lag.in_flight->count) : "-",
+               lag.age_ms < 0 ? "-" : format_duration(lag.age_ms)});
   }
   return table.to_string() +
-         fmt::format("Unprocessed records: {}{}\n", count_text(total),
-                     unknown > 0 ? ", and unknown for " + counted(unknown, "partition") : "") +
+         fmt::format("Unprocessed records: {}{}\n", format_count(total),
+                     unknown > 0 ? ", and unknown for " + pluralize(unknown, "partition") : "") +
          in_flight_text(lags);
 }
 
@@ -192,11 +192,11 @@ std::string lags_text(const std::vector<PartitionLag>& lags) {
     if (records > 0) total += records;
     if (records < 0) ++unknown;
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
-               lag.committed < 0 ? "-" : count_text(lag.committed), lag.end < 0 ? "?" : count_text(lag.end),
-               records < 0 ? "-" : count_text(records), lag.age_ms < 0 ? "-" : duration_text(lag.age_ms),
+               lag.committed < 0 ? "-" : format_count(lag.committed), lag.end < 0 ? "?" : format_count(lag.end),
+               records < 0 ? "-" : format_count(records), lag.age_ms < 0 ? "-" : format_duration(lag.age_ms),
                change_text(lag.member_id, lag.target_member_id)});
   }
-  std::string text = fmt::format("Total lag: {} record{}", count_text(total), total == 1 ? "" : "s");
+  std::string text = fmt::format("Total lag: {} record{}", format_count(total), total == 1 ? "" : "s");
   if (unknown > 0)
     text +=
         fmt::format(", and unknown for {} partition{} without a committed offset", unknown, unknown == 1 ? "" : "s");
@@ -227,7 +227,7 @@ std::string group_settings_text(const client::ConfigEntries& settings) {
 std::string group_text(const GroupDescription& group, const std::vector<PartitionLag>& lags,
                        const client::ConfigEntries& settings) {
   std::string text = summary_text(group) + group_settings_text(settings) + "\n" +
-                     (group.type == client::share_group_type ? shared_lags_text(lags) : lags_text(lags));
+                     (group.type == client::share_group_type ? share_group_lags_text(lags) : lags_text(lags));
   if (!group.members.empty()) text += "\n" + members_text(group.members);
   return text;
 }

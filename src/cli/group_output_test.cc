@@ -8,7 +8,7 @@
 namespace moldau::cli {
 namespace {
 
-client::GroupDescription moving_group() {
+client::GroupDescription reconciling_group() {
   client::GroupDescription group{.id = "billing",
                                  .state = "Reconciling",
                                  .type = "consumer",
@@ -47,7 +47,7 @@ std::vector<PartitionLag> lags() {
 }
 
 TEST(GroupOutput, shows_current_and_target_owners) {
-  EXPECT_EQ(group_text(moving_group(), lags()),
+  EXPECT_EQ(group_text(reconciling_group(), lags()),
             "Group billing\n"
             "  state        Reconciling\n"
             "  type         consumer, assignor uniform\n"
@@ -66,14 +66,14 @@ TEST(GroupOutput, shows_current_and_target_owners) {
 }
 
 TEST(GroupOutput, marks_a_temporarily_absent_static_member) {
-  client::GroupDescription group = moving_group();
-  group.members[1].epoch = client::away_epoch;
+  client::GroupDescription group = reconciling_group();
+  group.members[1].epoch = client::static_leave_epoch;
   EXPECT_THAT(group_text(group, lags()), ::testing::HasSubstr("/10.0.0.2   away "));
   EXPECT_EQ(group_json(group, lags()).at("members").at(1).at("away"), true);
 }
 
 TEST(GroupOutput, has_both_assignments_in_json) {
-  const boost::json::object json = group_json(moving_group(), lags());
+  const boost::json::object json = group_json(reconciling_group(), lags());
   EXPECT_EQ(json.at("epoch"), 7);
   const boost::json::object& member = json.at("members").at(1).as_object();
   EXPECT_EQ(member.at("protocol"), "classic");
@@ -86,7 +86,7 @@ TEST(GroupOutput, shows_share_group_lag) {
   client::GroupDescription group{.id = "workers", .state = "Stable", .type = "share", .coordinator = "127.0.0.1:9092"};
   group.members = {{.id = "a", .has_classic_protocol = false}};
   const std::vector<PartitionLag> lags{
-      {.partition = {"jobs", 0}, .committed = 1200, .left = 3, .start = 0, .end = 1500, .age_ms = 4000}};
+      {.partition = {"jobs", 0}, .committed = 1200, .share_lag = 3, .start = 0, .end = 1500, .age_ms = 4000}};
   EXPECT_THAT(group_text(group, lags), ::testing::HasSubstr("TOPIC  PARTITION  START    END  LAG  IN FLIGHT  OLDEST\n"
                                                             "jobs           0  1,200  1,500    3          -   4.0 s\n"
                                                             "Unprocessed records: 3\n"));
@@ -104,7 +104,8 @@ TEST(GroupOutput, lists_in_flight_records_and_counts_the_rest) {
                                             {8, 8, available, 2, "", 4'000},
                                             {9, 9, available, 1, "", 0},
                                             {10, 19, acquired, 1, "a", 27'000}}};
-  const std::vector<PartitionLag> lags{{.partition = {"jobs", 0}, .committed = 7, .left = 60, .in_flight = records}};
+  const std::vector<PartitionLag> lags{
+      {.partition = {"jobs", 0}, .committed = 7, .share_lag = 60, .in_flight = records}};
   EXPECT_THAT(group_text(group, lags),
               ::testing::HasSubstr("IN FLIGHT      DELIVERIES  STATE                            MEMBER\n"
                                    "jobs-0@7                5  pending dead-letter topic write  -\n"
@@ -121,7 +122,7 @@ TEST(GroupOutput, shows_only_group_level_overrides) {
   const client::ConfigEntries settings{{"a", {.name = "a", .value = "1", .source = group}},
                                        {"b", {.name = "b", .value = "2", .source = fallback}},
                                        {"c", {.name = "c", .value = "3", .source = group}}};
-  EXPECT_THAT(group_text(moving_group(), lags(), settings),
+  EXPECT_THAT(group_text(reconciling_group(), lags(), settings),
               ::testing::HasSubstr("  settings     a=1\n               c=3\n\n"));
 }
 

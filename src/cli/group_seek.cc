@@ -29,11 +29,11 @@ struct GroupSeekOptions {
 };
 
 std::optional<SeekTarget> target_of(const Context& context, const GroupSeekOptions& options) {
-  const int given = options.to_earliest + options.to_latest + (options.to_offset >= 0) + !options.to_time.empty() +
-                    !options.back.empty() + options.has_shift;
-  if (given != 1) {
-    complain(
-        context, given == 0 ? "missing target" : "more than one target specified",
+  const int target_count = options.to_earliest + options.to_latest + (options.to_offset >= 0) +
+                           !options.to_time.empty() + !options.back.empty() + options.has_shift;
+  if (target_count != 1) {
+    print_error(
+        context, target_count == 0 ? "missing target" : "more than one target specified",
         "Specify exactly one of --to-earliest, --to-latest, --to-offset N, --to-time TIME, --back DURATION, --by N");
     return std::nullopt;
   }
@@ -43,18 +43,18 @@ std::optional<SeekTarget> target_of(const Context& context, const GroupSeekOptio
   if (options.has_shift) return SeekTarget{SeekTarget::Kind::shift, options.shift};
   if (!options.to_time.empty()) {
     if (const auto instant = parse_instant_ms(options.to_time)) return SeekTarget{SeekTarget::Kind::time, *instant};
-    complain(
+    print_error(
         context, fmt::format("invalid time '{}'", options.to_time),
         "Use --to-time 2026-11-22T16:00:00Z (UTC if no zone is given), or @ followed by Unix time in milliseconds");
     return std::nullopt;
   }
   const auto duration = parse_duration_ms(options.back);
   if (duration && *duration > 0) return SeekTarget{SeekTarget::Kind::time, -*duration};
-  complain(context, fmt::format("invalid duration '{}'", options.back), "Use --back 90s, 2h, 1d12h or PT2H");
+  print_error(context, fmt::format("invalid duration '{}'", options.back), "Use --back 90s, 2h, 1d12h or PT2H");
   return std::nullopt;
 }
 
-void show(const Context& context, const GroupSeekOptions& options, const std::vector<OffsetMove>& moves) {
+void show(const Context& context, const GroupSeekOptions& options, const std::vector<OffsetChange>& moves) {
   if (context.is_json) {
     print_json(
         boost::json::object{{"group", options.group}, {"dry_run", options.is_dry_run}, {"offsets", moves_json(moves)}});
@@ -62,11 +62,11 @@ void show(const Context& context, const GroupSeekOptions& options, const std::ve
   }
   using enum Table::Align;
   Table table({{"TOPIC"}, {"PARTITION", right}, {"BEFORE", right}, {"AFTER", right}, {"STEP", right}});
-  for (const OffsetMove& move : moves) {
+  for (const OffsetChange& move : moves) {
     const int64_t step = move.after - move.before;
     table.add({move.partition.topic, std::to_string(move.partition.partition),
-               move.before < 0 ? "-" : count_text(move.before), count_text(move.after),
-               move.before < 0 ? "-" : (step > 0 ? "+" : "") + count_text(step)});
+               move.before < 0 ? "-" : format_count(move.before), format_count(move.after),
+               move.before < 0 ? "-" : (step > 0 ? "+" : "") + format_count(step)});
   }
   print(table.to_string());
   if (options.is_dry_run)
@@ -94,13 +94,13 @@ void add_group_seek(Command group, Context& context) {
                      "Topic, or topic:0,2,5-7, to change; may be repeated (default: all with committed offsets)");
   command.add_flag("--to-earliest", options->to_earliest, "Reset to the earliest offset");
   command.add_flag("--to-latest", options->to_latest, "Reset to the latest offset");
-  command.add_option("--to-offset", options->to_offset, "Reset to this offset").not_negative();
+  command.add_option("--to-offset", options->to_offset, "Reset to this offset").non_negative();
   command.add_option("--to-time", options->to_time,
                      "Reset to the first record at or after this time, such as 2026-11-22T16:00:00Z");
   command.add_option("--back", options->back, "Reset to this long before now, such as 2h or 90s");
   const Argument shift = command.add_option("--by", options->shift, "Shift the offsets by N, which may be negative");
   command.add_flag("--dry-run", options->is_dry_run, "Show the changes without applying them");
-  command.runs([options, shift, &context] {
+  command.set_handler([options, shift, &context] {
     options->has_shift = shift.is_given();
     const auto target = target_of(context, *options);
     if (!target) return ExitCode::usage;
@@ -108,8 +108,8 @@ void add_group_seek(Command group, Context& context) {
     for (const std::string& topic : options->topics) {
       auto list = parse_partition_list(topic);
       if (!list) {
-        complain(context, fmt::format("invalid topic or partition list '{}'", topic),
-                 "Use --topic orders or --topic orders:0,2,5-7");
+        print_error(context, fmt::format("invalid topic or partition list '{}'", topic),
+                    "Use --topic orders or --topic orders:0,2,5-7");
         return ExitCode::usage;
       }
       lists.push_back(std::move(*list));

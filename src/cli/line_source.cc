@@ -15,22 +15,22 @@ namespace moldau::cli {
 namespace {
 
 constexpr size_t chunk_bytes = 64 * 1024;
-constexpr size_t chunks_max = 8;
+constexpr size_t max_chunks = 8;
 
 }  // namespace
 
 struct LineSource::Shared {
   std::mutex mutex;
-  std::condition_variable taken;
+  std::condition_variable has_space;
   std::deque<std::string> chunks;
-  bool is_ended = false;
-  bool is_over = false;  // the LineSource is being destroyed
-  runtime::Shard* home = nullptr;
+  bool is_eof = false;
+  bool is_closing = false;  // the LineSource is being destroyed
+  runtime::Shard* shard = nullptr;
   StopRequest* stop = nullptr;
 };
 
 LineSource::LineSource(int descriptor, StopRequest& stop) : stop_(stop), shared_(std::make_shared<Shared>()) {
-  shared_->home = &runtime::Shard::current();
+  shared_->shard = &runtime::Shard::current();
   shared_->stop = &stop;
   MOLDAU_ASSERT(::pipe(wake_) == 0);
   thread_ = std::thread(&LineSource::read_all, shared_, descriptor, wake_[0]);
@@ -39,8 +39,8 @@ LineSource::LineSource(int descriptor, StopRequest& stop) : stop_(stop), shared_
 LineSource::~LineSource() {
   {
     const std::scoped_lock lock(shared_->mutex);
-    shared_->is_over = true;
-    shared_->taken.notify_all();
+    shared_->is_closing = true;
+    shared_->has_space.notify_all();
   }
   ::close(wake_[1]);
   thread_.join();
@@ -53,18 +53,18 @@ void LineSource::read_all(std::shared_ptr<Shared> shared, int descriptor, int wa
     if (::poll(watched, 2, -1) < 0 && errno == EINTR) continue;
     if (watched[1].revents != 0) return;
     std::string chunk(chunk_bytes, '\0');
-    const ssize_t got = ::read(descriptor, chunk.data(), chunk.size());
-    if (got < 0 && (errno == EINTR || errno == EAGAIN)) continue;
-    chunk.resize(got > 0 ? static_cast<size_t>(got) : 0);
+    const ssize_t bytes_read = ::read(descriptor, chunk.data(), chunk.size());
+    if (bytes_read < 0 && (errno == EINTR || errno == EAGAIN)) continue;
+    chunk.resize(bytes_read > 0 ? static_cast<size_t>(bytes_read) : 0);
     std::unique_lock lock(shared->mutex);
-    shared->taken.wait(lock, [&] { return shared->chunks.size() < chunks_max || shared->is_over; });
-    if (shared->is_over) return;
-    if (got > 0)
+    shared->has_space.wait(lock, [&] { return shared->chunks.size() < max_chunks || shared->is_closing; });
+    if (shared->is_closing) return;
+    if (bytes_read > 0)
       shared->chunks.push_back(std::move(chunk));
     else
-      shared->is_ended = true;
-    shared->home->post([stop = shared->stop] { stop->changed.notify_all(); });
-    if (got <= 0) return;
+      shared->is_eof = true;
+    shared->shard->post([stop = shared->stop] { stop->changed.notify_all(); });
+    if (bytes_read <= 0) return;
   }
 }
 
@@ -79,7 +79,7 @@ task<std::optional<std::string>> LineSource::next() {
     buffer_.erase(0, start_);
     start_ = 0;
     scanned_ = buffer_.size();
-    bool is_ended = false;
+    bool is_eof = false;
     bool has_more = false;
     {
       const std::scoped_lock lock(shared_->mutex);
@@ -87,12 +87,12 @@ task<std::optional<std::string>> LineSource::next() {
       if (has_more) {
         buffer_ += shared_->chunks.front();
         shared_->chunks.pop_front();
-        shared_->taken.notify_all();
+        shared_->has_space.notify_all();
       }
-      is_ended = shared_->is_ended && !has_more;
+      is_eof = shared_->is_eof && !has_more;
     }
     if (has_more) continue;
-    if (is_ended) {
+    if (is_eof) {
       if (buffer_.empty()) co_return std::nullopt;
       std::string line = std::exchange(buffer_, {});
       scanned_ = 0;

@@ -15,10 +15,10 @@
 
 namespace moldau::cli {
 
-struct Damage {
+struct Corruption {
   std::string path;
   uint64_t position = 0;  // in the file
-  std::string what;
+  std::string reason;
 };
 
 struct CheckedSegment {
@@ -29,12 +29,12 @@ struct CheckedSegment {
 };
 
 // Describes why no valid batch starts at the beginning of `bytes`.
-[[nodiscard]] std::string why_unframed(ByteView bytes, const protocol::BatchError& error);
+[[nodiscard]] std::string describe_framing_error(ByteView bytes, const protocol::BatchError& error);
 
 // Reads every record of a segment, and passes its batches to `indexes`, unless that is null. `base_offset` comes from
 // the file's name (-1: unknown). `previous_end` is the end offset of the previous segment, exclusive (-1: none).
 [[nodiscard]] CheckedSegment check_segment(const std::string& path, ByteView bytes, int64_t base_offset,
                                            int64_t previous_end, storage::IndexCheck* indexes,
-                                           std::vector<Damage>& damage);
+                                           std::vector<Corruption>& corruptions);
 
 }  // namespace moldau::cli

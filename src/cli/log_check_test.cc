@@ -31,16 +31,16 @@ Bytes index_entry(int32_t offset, int32_t position) {
 }
 
 struct Check {
-  std::vector<Damage> damage;
+  std::vector<Corruption> corruptions;
   CheckedSegment segment(ByteView bytes, int64_t base = 0, int64_t previous_end = -1) {
-    return check_segment("s.log", bytes, base, previous_end, nullptr, damage);
+    return check_segment("s.log", bytes, base, previous_end, nullptr, corruptions);
   }
 };
 
 TEST(LogCheck, valid_segment_has_no_corruption) {
   Check check;
   const auto segment = check.segment(joined({batch(0, 3), batch(3, 1), batch(10, 2)}));
-  EXPECT_THAT(check.damage, IsEmpty());
+  EXPECT_THAT(check.corruptions, IsEmpty());
   EXPECT_EQ(segment.records, 6);
   EXPECT_EQ(segment.end_offset, 12);
 }
@@ -51,13 +51,13 @@ TEST(LogCheck, reports_a_batch_with_a_newer_magic) {
   const size_t second = batch(0, 1).size();
   bytes[second + 16] = std::byte{3};
   check.segment(bytes);
-  ASSERT_EQ(check.damage.size(), 1U);
-  EXPECT_EQ(check.damage[0].position, second);
-  EXPECT_THAT(check.damage[0].what,
+  ASSERT_EQ(check.corruptions.size(), 1U);
+  EXPECT_EQ(check.corruptions[0].position, second);
+  EXPECT_THAT(check.corruptions[0].reason,
               HasSubstr("magic 3 (this release supports 0 to 2; unless the batch is corrupt, a newer Apache Kafka"));
   bytes[second + 16] = std::byte{0xff};
   check.segment(bytes);
-  EXPECT_THAT(check.damage.back().what, HasSubstr("unknown magic -1"));
+  EXPECT_THAT(check.corruptions.back().reason, HasSubstr("unknown magic -1"));
 }
 
 TEST(LogCheck, bit_flip_corrupts_only_its_batch) {
@@ -66,9 +66,9 @@ TEST(LogCheck, bit_flip_corrupts_only_its_batch) {
   const size_t second = batch(0, 1).size();
   bytes[second + 65] ^= std::byte{4};
   const auto segment = check.segment(bytes);
-  ASSERT_EQ(check.damage.size(), 1U);
-  EXPECT_EQ(check.damage[0].position, second);
-  EXPECT_THAT(check.damage[0].what, HasSubstr("offsets 1 to 1 is corrupt: CRC mismatch"));
+  ASSERT_EQ(check.corruptions.size(), 1U);
+  EXPECT_EQ(check.corruptions[0].position, second);
+  EXPECT_THAT(check.corruptions[0].reason, HasSubstr("offsets 1 to 1 is corrupt: CRC mismatch"));
   EXPECT_EQ(segment.batches, 3);
 }
 
@@ -77,30 +77,30 @@ TEST(LogCheck, an_incomplete_last_batch_is_reported) {
   Bytes bytes = joined({batch(0, 1), batch(1, 1)});
   bytes.resize(bytes.size() - 3);
   torn.segment(bytes);
-  ASSERT_EQ(torn.damage.size(), 1U);
-  EXPECT_EQ(torn.damage[0].position, batch(0, 1).size());
-  EXPECT_THAT(torn.damage[0].what, HasSubstr("incomplete batch"));
+  ASSERT_EQ(torn.corruptions.size(), 1U);
+  EXPECT_EQ(torn.corruptions[0].position, batch(0, 1).size());
+  EXPECT_THAT(torn.corruptions[0].reason, HasSubstr("incomplete batch"));
 }
 
 TEST(LogCheck, offsets_may_not_decrease_within_or_between_segments) {
   Check within;
   within.segment(joined({batch(5, 1), batch(3, 1)}));
-  ASSERT_EQ(within.damage.size(), 1U);
-  EXPECT_THAT(within.damage[0].what, HasSubstr("non-monotonic offsets"));
+  ASSERT_EQ(within.corruptions.size(), 1U);
+  EXPECT_THAT(within.corruptions[0].reason, HasSubstr("non-monotonic offsets"));
   Check between;
   between.segment(batch(5, 1), 5, 9);
-  EXPECT_FALSE(between.damage.empty());
+  EXPECT_FALSE(between.corruptions.empty());
 }
 
 TEST(LogCheck, every_batch_is_compared_with_the_indexes) {
   const Bytes bytes = joined({batch(0, 2), batch(2, 2)});
   const auto second = static_cast<int32_t>(batch(0, 2).size());
-  for (const int32_t wrong_by : {0, 1}) {
-    storage::IndexCheck indexes(Offset(0), index_entry(3, second + wrong_by), {});
-    std::vector<Damage> damage;
-    const CheckedSegment segment = check_segment("s.log", bytes, 0, -1, &indexes, damage);
+  for (const int32_t position_error : {0, 1}) {
+    storage::IndexCheck indexes(Offset(0), index_entry(3, second + position_error), {});
+    std::vector<Corruption> corruptions;
+    const CheckedSegment segment = check_segment("s.log", bytes, 0, -1, &indexes, corruptions);
     indexes.finish({}, Offset(segment.end_offset), Offset(INT64_MAX));
-    EXPECT_EQ(indexes.offset_index_fault().empty(), wrong_by == 0);
+    EXPECT_EQ(indexes.offset_index_error().empty(), position_error == 0);
   }
 }
 

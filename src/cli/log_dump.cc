@@ -46,19 +46,19 @@ class Dump {
     json["file"] = path_;
     print_json(json);
   }
-  void damage(uint64_t position, const std::string& what) {
-    is_damaged_ = true;
-    line(fmt::format("@{}: CORRUPT: {}", position, what), {{"position", position}, {"damage", what}});
+  void report_corruption(uint64_t position, const std::string& reason) {
+    has_corruption_ = true;
+    line(fmt::format("@{}: CORRUPT: {}", position, reason), {{"position", position}, {"damage", reason}});
   }
-  [[nodiscard]] bool is_damaged() const { return is_damaged_; }
+  [[nodiscard]] bool has_corruption() const { return has_corruption_; }
 
  private:
   bool is_json_;
-  bool is_damaged_ = false;
+  bool has_corruption_ = false;
   std::string path_;
 };
 
-std::string shown(const std::optional<ByteView>& bytes) {
+std::string display_bytes(const std::optional<ByteView>& bytes) {
   if (!bytes) return "null";
   return is_utf8(as_text(*bytes)) ? printable(as_text(*bytes)) : "0x" + to_hex(*bytes);
 }
@@ -70,23 +70,23 @@ std::optional<Bytes> copy_of(const std::optional<ByteView>& bytes) {
 void dump_record(Dump& dump, RecordDecoder decoder, const protocol::RecordBatchHeader& batch,
                  const protocol::Record& record) {
   boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
-  std::string text = fmt::format("    {} {}", record.offset.value(), instant_text(record.timestamp_ms));
+  std::string text = fmt::format("    {} {}", record.offset.value(), format_timestamp(record.timestamp_ms));
   const boost::json::object decoded = batch.is_control() ? decoded_control_record(record.key, record.value)
                                                          : decoded_record(decoder, record.key, record.value);
   if (!decoded.empty()) {
     text += " " + boost::json::serialize(decoded);
     json["decoded"] = decoded;
   } else {
-    text += fmt::format(" key: {} value: {}", shown(record.key), shown(record.value));
+    text += fmt::format(" key: {} value: {}", display_bytes(record.key), display_bytes(record.value));
     put_bytes(json, "key", copy_of(record.key));
     put_bytes(json, "value", copy_of(record.value));
   }
   boost::json::array headers;
   for (const auto& header : record.headers) {
-    text += fmt::format(" {}: {}", printable(header.key), shown(header.value));
-    boost::json::object one{{"name", header.key}};
-    put_bytes(one, "value", copy_of(header.value));
-    headers.push_back(std::move(one));
+    text += fmt::format(" {}: {}", printable(header.key), display_bytes(header.value));
+    boost::json::object entry{{"name", header.key}};
+    put_bytes(entry, "value", copy_of(header.value));
+    headers.push_back(std::move(entry));
   }
   if (!headers.empty()) json["headers"] = std::move(headers);
   dump.line(text, std::move(json));
@@ -99,8 +99,8 @@ void dump_batch(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder
       codec ? std::string(protocol::codec_name(*codec)) : fmt::format("codec {}", header.attributes & 7);
   std::string text =
       fmt::format("@{} offsets {}..{} {} record{} {} {} {} epoch {}", position, header.base_offset.value(),
-                  header.last_offset().value(), header.count, header.count == 1 ? "" : "s", size_text(bytes.size()),
-                  codec_text, instant_text(header.max_timestamp_ms), header.leader_epoch.value());
+                  header.last_offset().value(), header.count, header.count == 1 ? "" : "s", format_size(bytes.size()),
+                  codec_text, format_timestamp(header.max_timestamp_ms), header.leader_epoch.value());
   boost::json::object json{
       {"position", position},
       {"size", bytes.size()},
@@ -127,20 +127,20 @@ void dump_batch(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder
   if (header.is_control()) text += " control";
   if (header.timestamp_type() == protocol::TimestampType::log_append_time) text += " log-append-time";
   if (const auto horizon = header.delete_horizon_ms()) {
-    text += " delete-horizon " + instant_text(*horizon);
+    text += " delete-horizon " + format_timestamp(*horizon);
     json["delete_horizon"] = *horizon;
   }
   dump.line(text, std::move(json));
-  if (!protocol::is_batch_crc_right(bytes)) {
-    dump.damage(position,
-                fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", header.crc, protocol::batch_crc(bytes)));
+  if (!protocol::is_batch_crc_valid(bytes)) {
+    dump.report_corruption(
+        position, fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", header.crc, protocol::batch_crc(bytes)));
     return;
   }
   if (!options.with_records) return;
   protocol::RecordIterator records(bytes, 1U << 30);
   while (true) {
     const auto record = records.next();
-    if (!record) return dump.damage(position, record.error().what);
+    if (!record) return dump.report_corruption(position, record.error().message);
     if (*record == nullptr) return;
     if ((*record)->offset.value() >= options.from_offset) dump_record(dump, decoder, header, **record);
   }
@@ -148,26 +148,26 @@ void dump_batch(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder
 
 void dump_legacy(Dump& dump, const LogDumpOptions& options, uint64_t position, ByteView bytes) {
   const auto batch = protocol::read_legacy_batch(bytes, 1U << 30);
-  if (!batch) return dump.damage(position, batch.error().what);
+  if (!batch) return dump.report_corruption(position, batch.error().message);
   dump.line(fmt::format("@{} magic {} {} records {} {}", position, batch->magic, batch->records.size(),
-                        size_text(bytes.size()), protocol::codec_name(batch->codec)),
+                        format_size(bytes.size()), protocol::codec_name(batch->codec)),
             {{"position", position},
              {"size", bytes.size()},
              {"magic", batch->magic},
              {"count", batch->records.size()},
              {"codec", protocol::codec_name(batch->codec)},
              {"max_timestamp", batch->max_timestamp_ms}});
-  if (!batch->is_crc_right) dump.damage(position, "CRC mismatch");
+  if (!batch->is_crc_valid) dump.report_corruption(position, "CRC mismatch");
   for (const auto& record : batch->records) {
     if (!options.with_records || record.offset.value() < options.from_offset) continue;
     boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
     put_bytes(json, "key", copy_of(record.key));
     put_bytes(json, "value", copy_of(record.value));
-    dump.line(fmt::format("    {} {} key: {} value: {}", record.offset.value(), instant_text(record.timestamp_ms),
-                          shown(record.key), shown(record.value)),
+    dump.line(fmt::format("    {} {} key: {} value: {}", record.offset.value(), format_timestamp(record.timestamp_ms),
+                          display_bytes(record.key), display_bytes(record.value)),
               std::move(json));
   }
-  if (batch->records_error) dump.damage(position, batch->records_error->what);
+  if (batch->records_error) dump.report_corruption(position, batch->records_error->message);
 }
 
 void dump_segment(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder, ByteView bytes) {
@@ -175,10 +175,11 @@ void dump_segment(Dump& dump, const LogDumpOptions& options, RecordDecoder decod
   for (int64_t shown_count = 0; options.limit < 0 || shown_count < options.limit;) {
     const uint64_t position = cursor.position();
     const auto next = cursor.next();
-    if (!next) return dump.damage(position, why_unframed(bytes.subspan(position), next.error()));
+    if (!next) return dump.report_corruption(position, describe_framing_error(bytes.subspan(position), next.error()));
     if (!*next) {
       if (position < bytes.size())
-        dump.damage(position, fmt::format("the last {} bytes are an incomplete batch", bytes.size() - position));
+        dump.report_corruption(position,
+                               fmt::format("the last {} bytes are an incomplete batch", bytes.size() - position));
       return;
     }
     const ByteView batch = (*next)->bytes;
@@ -201,37 +202,40 @@ template <class DumpEntry>
 void dump_entries(Dump& dump, const LogDumpOptions& options, ByteView bytes, size_t entry_bytes, bool may_end_in_zeros,
                   DumpEntry dump_entry) {
   int64_t shown_count = 0;
-  for (size_t at = 0; at + entry_bytes <= bytes.size() && (options.limit < 0 || shown_count < options.limit);
-       at += entry_bytes, ++shown_count) {
-    if (may_end_in_zeros && is_rest_zero(bytes.subspan(at))) {
-      dump.line(fmt::format("@{}: {} bytes preallocated", at, bytes.size() - at),
-                {{"position", at}, {"set_aside", bytes.size() - at}});
+  for (size_t position = 0;
+       position + entry_bytes <= bytes.size() && (options.limit < 0 || shown_count < options.limit);
+       position += entry_bytes, ++shown_count) {
+    if (may_end_in_zeros && is_rest_zero(bytes.subspan(position))) {
+      dump.line(fmt::format("@{}: {} bytes preallocated", position, bytes.size() - position),
+                {{"position", position}, {"set_aside", bytes.size() - position}});
       return;
     }
-    dump_entry(at, bytes.data() + at);
+    dump_entry(position, bytes.data() + position);
   }
   if (bytes.size() % entry_bytes != 0)
-    dump.damage(bytes.size() - bytes.size() % entry_bytes, "the last entry is incomplete");
+    dump.report_corruption(bytes.size() - bytes.size() % entry_bytes, "the last entry is incomplete");
 }
 
 void dump_indexes(Dump& dump, const LogDumpOptions& options, const LogFile& file, ByteView bytes) {
   if (file.kind == LogFile::Kind::offset_index) {
-    return dump_entries(dump, options, bytes, storage::OffsetIndex::entry_size, true, [&](size_t, const std::byte* at) {
-      const int64_t offset = file.base_offset + load_be<int32_t>(at);
-      const auto position = load_be<int32_t>(at + 4);
-      dump.line(fmt::format("offset {} at {}", offset, position), {{"offset", offset}, {"position", position}});
-    });
+    return dump_entries(
+        dump, options, bytes, storage::OffsetIndex::entry_size, true, [&](size_t, const std::byte* entry) {
+          const int64_t offset = file.base_offset + load_be<int32_t>(entry);
+          const auto position = load_be<int32_t>(entry + 4);
+          dump.line(fmt::format("offset {} at {}", offset, position), {{"offset", offset}, {"position", position}});
+        });
   }
   if (file.kind == LogFile::Kind::time_index) {
-    return dump_entries(dump, options, bytes, storage::TimeIndex::entry_size, true, [&](size_t, const std::byte* at) {
-      const auto timestamp = load_be<int64_t>(at);
-      const int64_t offset = file.base_offset + load_be<int32_t>(at + 8);
-      dump.line(fmt::format("{} offset {}", instant_text(timestamp), offset),
-                {{"timestamp", timestamp}, {"offset", offset}});
-    });
+    return dump_entries(dump, options, bytes, storage::TimeIndex::entry_size, true,
+                        [&](size_t, const std::byte* entry) {
+                          const auto timestamp = load_be<int64_t>(entry);
+                          const int64_t offset = file.base_offset + load_be<int32_t>(entry + 8);
+                          dump.line(fmt::format("{} offset {}", format_timestamp(timestamp), offset),
+                                    {{"timestamp", timestamp}, {"offset", offset}});
+                        });
   }
-  dump_entries(dump, options, bytes, storage::TransactionIndex::entry_size, false, [&](size_t, const std::byte* at) {
-    const storage::AbortedTransaction aborted = storage::TransactionIndex::decode(at);
+  dump_entries(dump, options, bytes, storage::TransactionIndex::entry_size, false, [&](size_t, const std::byte* entry) {
+    const storage::AbortedTransaction aborted = storage::TransactionIndex::decode(entry);
     dump.line(
         fmt::format("producer {} aborted {}..{} last stable offset {}", aborted.producer_id.value(),
                     aborted.first_offset.value(), aborted.last_offset.value(), aborted.last_stable_offset.value()),
@@ -244,7 +248,7 @@ void dump_indexes(Dump& dump, const LogDumpOptions& options, const LogFile& file
 
 void dump_producers(Dump& dump, const LogDumpOptions& options, ByteView bytes) {
   const auto producers = storage::decode_snapshot(bytes);
-  if (!producers) return dump.damage(0, producers.error());
+  if (!producers) return dump.report_corruption(0, producers.error());
   int64_t shown_count = 0;
   for (const auto& [id, entry] : *producers) {
     if (options.limit >= 0 && shown_count++ >= options.limit) return;
@@ -252,7 +256,7 @@ void dump_producers(Dump& dump, const LogDumpOptions& options, ByteView bytes) {
     const int64_t first_open = entry.transaction_first_offset.value();
     dump.line(fmt::format("producer {}:{} last sequence {} offsets {}..{} {}{}", id.value(), entry.epoch.value(),
                           entry.last_sequence(), last_offset - entry.last_offset_delta(), last_offset,
-                          instant_text(entry.last_timestamp_ms),
+                          format_timestamp(entry.last_timestamp_ms),
                           first_open >= 0 ? fmt::format(" open transaction from {}", first_open) : ""),
               {{"producer_id", id.value()},
                {"producer_epoch", entry.epoch.value()},
@@ -280,14 +284,14 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
   for (const std::string& path : options.paths) {
     const auto files = find_log_files(path);
     if (!files) {
-      complain(context, files.error(),
-               "Specify a segment, an index, a snapshot, a partition directory or a log directory");
+      print_error(context, files.error(),
+                  "Specify a segment, an index, a snapshot, a partition directory or a log directory");
       return ExitCode::usage;
     }
     for (const LogFile& file : *files) {
       const auto mapped = MappedFile::open(file.path);
       if (!mapped) {
-        complain(context, mapped.error(), "Check the file's permissions");
+        print_error(context, mapped.error(), "Check the file's permissions");
         return ExitCode::failed;
       }
       dump.heading(file.path);
@@ -313,7 +317,7 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
       if (std::ferror(stdout) != 0) return ExitCode::ok;  // the reader closed the pipe
     }
   }
-  return dump.is_damaged() ? ExitCode::damaged : ExitCode::ok;
+  return dump.has_corruption() ? ExitCode::corrupt : ExitCode::ok;
 }
 
 }  // namespace
@@ -328,10 +332,10 @@ void add_log_dump(Command log, Context& context) {
                   "Decode records of Kafka's internal topics: metadata, groups, transactions, shares or none; "
                   "auto chooses by the topic's name")
       .one_of({"auto", "metadata", "groups", "transactions", "shares", "none"})
-      .shows_default();
-  command.add_option("--from-offset", options->from_offset, "Skip everything before this offset").not_negative();
-  command.add_option("-n,--limit", options->limit, "Print at most N batches or entries of each file").not_negative();
-  command.runs([options, &context] { return dump_all(context, *options); });
+      .show_default();
+  command.add_option("--from-offset", options->from_offset, "Skip everything before this offset").non_negative();
+  command.add_option("-n,--limit", options->limit, "Print at most N batches or entries of each file").non_negative();
+  command.set_handler([options, &context] { return dump_all(context, *options); });
 }
 
 }  // namespace moldau::cli

@@ -26,18 +26,18 @@ constexpr std::pair<std::string_view, LogFile::Kind> extensions[] = {{".log", Lo
                                                                      {".snapshot", LogFile::Kind::producer_snapshot},
                                                                      {".checkpoint", LogFile::Kind::segment}};
 
-constexpr std::string_view text_names[] = {"meta.properties",
-                                           "partition.metadata",
-                                           "quorum-state",
-                                           "leader-epoch-checkpoint",
-                                           "recovery-point-offset-checkpoint",
-                                           "log-start-offset-checkpoint",
-                                           "replication-offset-checkpoint",
-                                           "cleaner-offset-checkpoint",
-                                           ".kafka_cleanshutdown"};
+constexpr std::string_view text_file_names[] = {"meta.properties",
+                                                "partition.metadata",
+                                                "quorum-state",
+                                                "leader-epoch-checkpoint",
+                                                "recovery-point-offset-checkpoint",
+                                                "log-start-offset-checkpoint",
+                                                "replication-offset-checkpoint",
+                                                "cleaner-offset-checkpoint",
+                                                ".kafka_cleanshutdown"};
 
 template <class Number>
-std::optional<Number> whole_number(std::string_view text) {
+std::optional<Number> parse_file_number(std::string_view text) {
   Number number{};
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text.empty() || error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
@@ -45,15 +45,15 @@ std::optional<Number> whole_number(std::string_view text) {
 }
 
 // Sets topic and partition from a directory name such as "orders-3".
-void read_folder(std::string_view folder, LogFile& file) {
+void parse_partition_directory(std::string_view directory, LogFile& file) {
   // "orders-3.0123...cdef-delete" is a partition that will be deleted.
-  if (folder.ends_with("-delete") || folder.ends_with("-stray") || folder.ends_with("-future"))
-    folder = folder.substr(0, folder.rfind('.'));
-  const size_t dash = folder.rfind('-');
+  if (directory.ends_with("-delete") || directory.ends_with("-stray") || directory.ends_with("-future"))
+    directory = directory.substr(0, directory.rfind('.'));
+  const size_t dash = directory.rfind('-');
   if (dash == std::string_view::npos) return;
-  const auto partition = whole_number<int32_t>(folder.substr(dash + 1));
+  const auto partition = parse_file_number<int32_t>(directory.substr(dash + 1));
   if (!partition || dash == 0) return;
-  file.topic = folder.substr(0, dash);
+  file.topic = directory.substr(0, dash);
   file.partition = *partition;
 }
 
@@ -63,8 +63,8 @@ std::optional<LogFile> log_file_of(const std::string& path) {
   const fs::path parts(path);
   const std::string name = parts.filename();
   LogFile file{.path = path};
-  read_folder(fs::absolute(parts).lexically_normal().parent_path().filename().string(), file);
-  if (std::ranges::find(text_names, name) != std::ranges::end(text_names)) return file;
+  parse_partition_directory(fs::absolute(parts).lexically_normal().parent_path().filename().string(), file);
+  if (std::ranges::find(text_file_names, name) != std::ranges::end(text_file_names)) return file;
   for (const auto& [extension, kind] : extensions) {
     if (!name.ends_with(extension)) continue;
     std::string_view stem(name);
@@ -74,7 +74,7 @@ std::optional<LogFile> log_file_of(const std::string& path) {
       file.topic = "__cluster_metadata";
       return file;
     }
-    const auto base_offset = whole_number<int64_t>(stem.substr(0, std::min<size_t>(stem.size(), 20)));
+    const auto base_offset = parse_file_number<int64_t>(stem.substr(0, std::min<size_t>(stem.size(), 20)));
     if (stem.size() < 20 || !base_offset) return std::nullopt;
     file.base_offset = *base_offset;
     return file;
@@ -93,9 +93,9 @@ result<std::vector<LogFile>, std::string> find_log_files(const std::string& path
     files.push_back(std::move(*file));
     return files;
   }
-  for (fs::recursive_directory_iterator at(path, error), end; !error && at != end; at.increment(error)) {
-    if (!at->is_regular_file(error)) continue;
-    if (auto file = log_file_of(at->path().string())) files.push_back(std::move(*file));
+  for (fs::recursive_directory_iterator it(path, error), end; !error && it != end; it.increment(error)) {
+    if (!it->is_regular_file(error)) continue;
+    if (auto file = log_file_of(it->path().string())) files.push_back(std::move(*file));
   }
   if (error) return fail(fmt::format("cannot list {}: {}", path, error.message()));
   std::ranges::sort(files, {}, [](const LogFile& file) {
@@ -108,15 +108,15 @@ result<MappedFile, std::string> MappedFile::open(const std::string& path) {
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   struct stat status{};
   if (descriptor < 0 || ::fstat(descriptor, &status) != 0) {
-    const std::string why = std::strerror(errno);
+    const std::string reason = std::strerror(errno);
     if (descriptor >= 0) ::close(descriptor);
-    return fail(fmt::format("cannot read {}: {}", path, why));
+    return fail(fmt::format("cannot read {}: {}", path, reason));
   }
   const auto size = static_cast<size_t>(status.st_size);
   void* address = size == 0 ? nullptr : ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
-  const std::string why = std::strerror(errno);
+  const std::string reason = std::strerror(errno);
   ::close(descriptor);
-  if (address == MAP_FAILED) return fail(fmt::format("cannot read {}: {}", path, why));
+  if (address == MAP_FAILED) return fail(fmt::format("cannot read {}: {}", path, reason));
   if (size > 0) ::madvise(address, size, MADV_SEQUENTIAL);
   return MappedFile(ByteView(static_cast<const std::byte*>(address), size));
 }

@@ -14,11 +14,11 @@ using protocol::MessageType;
 
 namespace {
 
-boost::json::object undecoded(std::string_view why) { return {{"undecoded", why}}; }
+boost::json::object undecoded(std::string_view reason) { return {{"undecoded", reason}}; }
 
 const MessageType* find_type(std::string_view group, MessageKind kind, int16_t key) {
-  for (const auto& listed : protocol::record_types()) {
-    if (listed.group == group && listed.kind == kind && listed.key == key) return listed.type;
+  for (const auto& entry : protocol::record_types()) {
+    if (entry.group == group && entry.kind == kind && entry.key == key) return entry.type;
   }
   return nullptr;
 }

@@ -28,114 +28,119 @@ std::string offsets_text(const QuarantinedRange& range) {
   return fmt::format("offsets {} to {}", range.first_offset, range.end_offset - 1);
 }
 
-void print_damage(const std::vector<QuarantinedRange>& damage) {
-  for (const QuarantinedRange& range : damage)
+void print_corrupt_ranges(const std::vector<QuarantinedRange>& ranges) {
+  for (const QuarantinedRange& range : ranges)
     print(fmt::format("{}:{}: cannot read {} in {} bytes: {}\n", range.file, range.position, offsets_text(range),
                       range.size_bytes, range.reason));
 }
 
-boost::json::array damage_json(const std::vector<QuarantinedRange>& damage) {
+boost::json::array corrupt_ranges_json(const std::vector<QuarantinedRange>& ranges) {
   boost::json::array all;
-  for (const QuarantinedRange& range : damage) {
-    boost::json::object one{{"file", range.file},
-                            {"position", range.position},
-                            {"bytes", range.size_bytes},
-                            {"first_offset", range.first_offset.value()},
-                            {"what", range.reason}};
+  for (const QuarantinedRange& range : ranges) {
+    boost::json::object entry{{"file", range.file},
+                              {"position", range.position},
+                              {"bytes", range.size_bytes},
+                              {"first_offset", range.first_offset.value()},
+                              {"what", range.reason}};
     if (range.end_offset == Offset(INT64_MAX))
-      one["last_offset"] = nullptr;
+      entry["last_offset"] = nullptr;
     else
-      one["last_offset"] = range.end_offset.value() - 1;
-    all.push_back(std::move(one));
+      entry["last_offset"] = range.end_offset.value() - 1;
+    all.push_back(std::move(entry));
   }
   return all;
 }
 
-ExitCode refuse(const Context& context, const storage::Error& error) {
+ExitCode fail_with_storage_error(const Context& context, const storage::Error& error) {
   const bool is_usage = error.code == protocol::ErrorCode::invalid_request;
-  complain(context, error.message,
-           is_usage ? "Specify a partition directory, such as TOPIC-0, and a --to path that does not exist yet"
-                    : "Stop the node that uses the directory, and check that you have read and write permission");
+  print_error(context, error.message,
+              is_usage ? "Specify a partition directory, such as TOPIC-0, and a --to path that does not exist yet"
+                       : "Stop the node that uses the directory, and check that you have read and write permission");
   return is_usage ? ExitCode::usage : ExitCode::failed;
 }
 
-storage::SalvageProgress show_on(Progress& progress) {
+storage::SalvageProgress progress_reporter(Progress& progress) {
   return [&progress](const std::string& file, uint64_t bytes) {
-    if (progress.is_due()) progress.show(fmt::format("{}: {}", size_text(bytes), file));
+    if (progress.is_due()) progress.show(fmt::format("{}: {}", format_size(bytes), file));
   };
 }
 
 task<void> salvage(runtime::Environment& environment, const Context& context, std::string from, std::string to,
                    ExitCode& code) {
-  const auto lock = co_await storage::lock_of_partition(environment.files(), from);
+  const auto lock = co_await storage::lock_parent_log_dir(environment.files(), from);
   if (!lock) {
-    code = refuse(context, lock.error());
+    code = fail_with_storage_error(context, lock.error());
     co_return;
   }
   Progress progress(!context.is_json);
-  const auto salvaged = co_await storage::salvage_partition(environment, std::move(from), to, show_on(progress));
+  const auto salvaged =
+      co_await storage::salvage_partition(environment, std::move(from), to, progress_reporter(progress));
   progress.clear();
   if (!salvaged) {
-    code = refuse(context, salvaged.error());
+    code = fail_with_storage_error(context, salvaged.error());
     co_return;
   }
-  code = salvaged->left_out.empty() ? ExitCode::ok : ExitCode::damaged;
+  code = salvaged->skipped.empty() ? ExitCode::ok : ExitCode::corrupt;
   if (context.is_json) {
     print_json(boost::json::object{{"to", to},
                                    {"segments", salvaged->segments},
                                    {"bytes", salvaged->bytes_copied},
                                    {"first_offset", salvaged->first_offset.value()},
                                    {"end_offset", salvaged->end_offset.value()},
-                                   {"left_out", damage_json(salvaged->left_out)}});
+                                   {"left_out", corrupt_ranges_json(salvaged->skipped)}});
     co_return;
   }
-  print_damage(salvaged->left_out);
+  print_corrupt_ranges(salvaged->skipped);
   print(fmt::format("Copied {} segments ({}) to {}; the log end offset is {}. {}\n", salvaged->segments,
-                    size_text(salvaged->bytes_copied), to, salvaged->end_offset,
-                    salvaged->left_out.empty()
+                    format_size(salvaged->bytes_copied), to, salvaged->end_offset,
+                    salvaged->skipped.empty()
                         ? "No corruption found."
-                        : fmt::format("Skipped {} corrupt range(s), listed above.", salvaged->left_out.size())));
+                        : fmt::format("Skipped {} corrupt range(s), listed above.", salvaged->skipped.size())));
 }
 
 task<void> repair(runtime::Environment& environment, const Context& context, std::string directory, ExitCode& code) {
-  const auto lock = co_await storage::lock_of_partition(environment.files(), directory);
+  const auto lock = co_await storage::lock_parent_log_dir(environment.files(), directory);
   if (!lock) {
-    code = refuse(context, lock.error());
+    code = fail_with_storage_error(context, lock.error());
     co_return;
   }
   Progress progress(!context.is_json);
-  const auto repaired = co_await storage::repair_indexes(environment, std::move(directory), show_on(progress));
+  const auto repaired =
+      co_await storage::repair_indexes(environment, std::move(directory), progress_reporter(progress));
   progress.clear();
   if (!repaired) {
-    code = refuse(context, repaired.error());
+    code = fail_with_storage_error(context, repaired.error());
     co_return;
   }
-  code = repaired->repaired.empty() && repaired->damaged.empty() ? ExitCode::ok : ExitCode::damaged;
+  code = repaired->repaired.empty() && repaired->corrupt_ranges.empty() ? ExitCode::ok : ExitCode::corrupt;
   if (context.is_json) {
     boost::json::array files;
-    for (const storage::RepairedIndex& one : repaired->repaired)
-      files.push_back(boost::json::object{{"file", one.file}, {"what", one.fault}});
-    print_json(boost::json::object{
-        {"segments", repaired->segments}, {"repaired", std::move(files)}, {"damage", damage_json(repaired->damaged)}});
+    for (const storage::RepairedIndex& entry : repaired->repaired)
+      files.push_back(boost::json::object{{"file", entry.file}, {"what", entry.error}});
+    print_json(boost::json::object{{"segments", repaired->segments},
+                                   {"repaired", std::move(files)},
+                                   {"damage", corrupt_ranges_json(repaired->corrupt_ranges)}});
     co_return;
   }
-  for (const storage::RepairedIndex& one : repaired->repaired)
-    print(fmt::format("{}: rebuilt: {}\n", one.file, one.fault));
-  print_damage(repaired->damaged);
+  for (const storage::RepairedIndex& entry : repaired->repaired)
+    print(fmt::format("{}: rebuilt: {}\n", entry.file, entry.error));
+  print_corrupt_ranges(repaired->corrupt_ranges);
   print(fmt::format("Checked the indexes of {} segments. {}\n", repaired->segments,
                     repaired->repaired.empty() ? std::string("All were correct.")
                                                : fmt::format("Rebuilt {}.", repaired->repaired.size())));
 }
 
 // The storage layer looks for the lock file in the parent directory, so it needs an absolute path.
-std::string whole_path(const std::string& path) { return std::filesystem::absolute(path).lexically_normal().string(); }
+std::string absolute_path(const std::string& path) {
+  return std::filesystem::absolute(path).lexically_normal().string();
+}
 
 // Runs `work`, a task that stores its exit code in `code`, on a partition's directory.
 template <class Work>
-ExitCode run_offline(const Context& context, const std::string& folder, Work work) {
-  if (std::error_code ignored; !std::filesystem::is_directory(folder, ignored)) {
-    complain(context, fmt::format("{} is not a directory", folder),
-             "Specify a partition directory, such as moldau-data/TOPIC-0");
+ExitCode run_offline(const Context& context, const std::string& directory, Work work) {
+  if (std::error_code ignored; !std::filesystem::is_directory(directory, ignored)) {
+    print_error(context, fmt::format("{} is not a directory", directory),
+                "Specify a partition directory, such as moldau-data/TOPIC-0");
     return ExitCode::usage;
   }
   set_log_level(LogLevel::off);  // the command prints what the storage layer would log
@@ -157,9 +162,9 @@ void add_log_salvage(Command log, Context& context) {
       "Copy the valid batches of a corrupt partition to a new directory; exit code 4 if any batch was corrupt");
   command.add_option("partition", options->from, "The source partition directory, which is not modified").required();
   command.add_option("--to", options->to, "The directory to create").required();
-  command.runs([options, &context] {
+  command.set_handler([options, &context] {
     return run_offline(context, options->from, [&](runtime::Environment& environment, ExitCode& code) {
-      return salvage(environment, context, whole_path(options->from), whole_path(options->to), code);
+      return salvage(environment, context, absolute_path(options->from), absolute_path(options->to), code);
     });
   });
 }
@@ -169,9 +174,9 @@ void add_log_repair_index(Command log, Context& context) {
   Command command = log.add_command(
       "repair-index", "Rebuild a partition's indexes that do not match its segments; exit code 4 if there were any");
   command.add_option("partition", *directory, "The partition's directory").required();
-  command.runs([directory, &context] {
+  command.set_handler([directory, &context] {
     return run_offline(context, *directory, [&](runtime::Environment& environment, ExitCode& code) {
-      return repair(environment, context, whole_path(*directory), code);
+      return repair(environment, context, absolute_path(*directory), code);
     });
   });
 }

@@ -22,13 +22,13 @@ namespace moldau::cli {
 
 namespace {
 
-struct Tally {
+struct VerifyStats {
   int64_t files = 0;
   int64_t segments = 0;
   int64_t batches = 0;
   int64_t records = 0;
   uint64_t bytes = 0;
-  std::vector<Damage> damage;
+  std::vector<Corruption> corruptions;
 };
 
 // Returns the content of the segment's index of this kind, or nothing if `files` does not contain it.
@@ -36,44 +36,44 @@ Bytes index_of(const std::vector<LogFile>& files, const LogFile& segment, LogFil
   for (const LogFile& file : files) {
     if (file.kind != kind || file.base_offset != segment.base_offset) continue;
     const auto mapped = MappedFile::open(file.path);
-    return mapped ? to_bytes(storage::without_room(mapped->bytes(), entry_bytes)) : Bytes();
+    return mapped ? to_bytes(storage::without_preallocation(mapped->bytes(), entry_bytes)) : Bytes();
   }
   return {};
 }
 
 // Checks a segment with its offset index and time index. Returns the segment's end offset.
-int64_t check_segment_of(const std::vector<LogFile>& files, const LogFile& file, ByteView bytes, int64_t previous_end,
-                         Tally& tally) {
+int64_t check_segment_and_indexes(const std::vector<LogFile>& files, const LogFile& file, ByteView bytes,
+                                  int64_t previous_end, VerifyStats& stats) {
   const bool is_snapshot = file.path.ends_with(".checkpoint");  // metadata snapshots have no indexes
   storage::IndexCheck indexes(Offset(file.base_offset),
                               index_of(files, file, LogFile::Kind::offset_index, storage::OffsetIndex::entry_size),
                               index_of(files, file, LogFile::Kind::time_index, storage::TimeIndex::entry_size));
   const CheckedSegment checked =
       check_segment(file.path, bytes, is_snapshot ? -1 : file.base_offset, is_snapshot ? -1 : previous_end,
-                    is_snapshot ? nullptr : &indexes, tally.damage);
-  ++tally.segments;
-  tally.batches += checked.batches;
-  tally.records += checked.records;
+                    is_snapshot ? nullptr : &indexes, stats.corruptions);
+  ++stats.segments;
+  stats.batches += checked.batches;
+  stats.records += checked.records;
   if (is_snapshot) return previous_end;
   const Offset end(std::max(checked.end_offset, file.base_offset));
-  std::vector<storage::DamagedRange> unread;
+  std::vector<storage::CorruptRange> unread;
   if (checked.valid_bytes < bytes.size())
     unread.push_back(
         {static_cast<uint32_t>(checked.valid_bytes), static_cast<uint32_t>(bytes.size()), end, Offset(INT64_MAX), {}});
   indexes.finish(unread, end, Offset(INT64_MAX));
-  const auto name_fault = [&](const char* extension, const std::string& fault) {
-    if (fault.empty()) return;
-    tally.damage.push_back({std::filesystem::path(file.path).replace_extension(extension).string(), 0, fault});
+  const auto add_index_error = [&](const char* extension, const std::string& error) {
+    if (error.empty()) return;
+    stats.corruptions.push_back({std::filesystem::path(file.path).replace_extension(extension).string(), 0, error});
   };
-  name_fault(".index", indexes.offset_index_fault());
-  name_fault(".timeindex", indexes.time_index_fault());
+  add_index_error(".index", indexes.offset_index_error());
+  add_index_error(".timeindex", indexes.time_index_error());
   return checked.end_offset >= 0 ? checked.end_offset : previous_end;
 }
 
 // Checks any other file using the decoders in storage/. Returns the error, or an empty string.
-std::string fault_in(const LogFile& file, ByteView bytes) {
+std::string verify_other_file(const LogFile& file, ByteView bytes) {
   if (file.kind == LogFile::Kind::transaction_index)
-    return storage::transaction_index_fault(bytes, Offset(file.base_offset), Offset(INT64_MAX));
+    return storage::transaction_index_error(bytes, Offset(file.base_offset), Offset(INT64_MAX));
   if (file.kind == LogFile::Kind::producer_snapshot) {
     const auto producers = storage::decode_snapshot(bytes);
     return producers ? "" : producers.error();
@@ -88,28 +88,28 @@ std::string fault_in(const LogFile& file, ByteView bytes) {
 }
 
 // Checks the files of one directory. `files` must be ordered by base offset, each segment before its indexes.
-void check_folder(const std::vector<LogFile>& files, Tally& tally, Progress& progress) {
+void verify_directory(const std::vector<LogFile>& files, VerifyStats& stats, Progress& progress) {
   int64_t segment_base = -1;
   int64_t previous_end = -1;
   for (const LogFile& file : files) {
     const auto mapped = MappedFile::open(file.path);
     if (!mapped) {
-      tally.damage.push_back({file.path, 0, mapped.error()});
+      stats.corruptions.push_back({file.path, 0, mapped.error()});
       continue;
     }
     const ByteView bytes = mapped->bytes();
     if (file.kind == LogFile::Kind::segment) {
-      previous_end = check_segment_of(files, file, bytes, previous_end, tally);
+      previous_end = check_segment_and_indexes(files, file, bytes, previous_end, stats);
       segment_base = file.base_offset;
     } else if (file.kind == LogFile::Kind::offset_index && segment_base != file.base_offset) {
-      tally.damage.push_back({file.path, 0, "the index has no segment (.log file)"});
-    } else if (const std::string fault = fault_in(file, bytes); !fault.empty()) {
-      tally.damage.push_back({file.path, 0, fault});
+      stats.corruptions.push_back({file.path, 0, "the index has no segment (.log file)"});
+    } else if (const std::string error = verify_other_file(file, bytes); !error.empty()) {
+      stats.corruptions.push_back({file.path, 0, error});
     }
-    ++tally.files;
-    tally.bytes += bytes.size();
+    ++stats.files;
+    stats.bytes += bytes.size();
     if (progress.is_due())
-      progress.show(fmt::format("{} files, {}: {}", count_text(tally.files), size_text(tally.bytes), file.path));
+      progress.show(fmt::format("{} files, {}: {}", format_count(stats.files), format_size(stats.bytes), file.path));
   }
 }
 
@@ -124,45 +124,47 @@ std::vector<LogFile> with_segment(std::vector<LogFile> files) {
 }
 
 ExitCode verify(const Context& context, const std::vector<std::string>& paths) {
-  Tally tally;
+  VerifyStats stats;
   Progress progress(!context.is_json);
   for (const std::string& path : paths) {
     auto found = find_log_files(path);
     if (!found) {
-      complain(context, found.error(), "Specify a segment, an index, a partition directory or a log directory");
+      print_error(context, found.error(), "Specify a segment, an index, a partition directory or a log directory");
       return ExitCode::usage;
     }
     if (found->empty()) {
-      complain(context, fmt::format("{} contains no log files", path),
-               "Specify a directory from log.dirs, or a partition directory inside one");
+      print_error(context, fmt::format("{} contains no log files", path),
+                  "Specify a directory from log.dirs, or a partition directory inside one");
       return ExitCode::usage;
     }
-    std::map<std::string, std::vector<LogFile>> folders;
+    std::map<std::string, std::vector<LogFile>> directories;
     for (LogFile& file : with_segment(std::move(*found)))
-      folders[std::filesystem::path(file.path).parent_path().string()].push_back(std::move(file));
-    for (const auto& [folder, files] : folders) check_folder(files, tally, progress);
+      directories[std::filesystem::path(file.path).parent_path().string()].push_back(std::move(file));
+    for (const auto& [directory, files] : directories) verify_directory(files, stats, progress);
   }
   progress.clear();
   if (context.is_json) {
-    boost::json::array damage;
-    for (const Damage& one : tally.damage)
-      damage.push_back(boost::json::object{{"file", one.path}, {"position", one.position}, {"what", one.what}});
-    print_json(boost::json::object{{"files", tally.files},
-                                   {"segments", tally.segments},
-                                   {"batches", tally.batches},
-                                   {"records", tally.records},
-                                   {"bytes", tally.bytes},
-                                   {"damage", std::move(damage)}});
+    boost::json::array corruptions;
+    for (const Corruption& entry : stats.corruptions)
+      corruptions.push_back(
+          boost::json::object{{"file", entry.path}, {"position", entry.position}, {"what", entry.reason}});
+    print_json(boost::json::object{{"files", stats.files},
+                                   {"segments", stats.segments},
+                                   {"batches", stats.batches},
+                                   {"records", stats.records},
+                                   {"bytes", stats.bytes},
+                                   {"damage", std::move(corruptions)}});
   } else {
-    for (const Damage& one : tally.damage) print(fmt::format("{}:{}: {}\n", one.path, one.position, one.what));
-    print(fmt::format("Checked {} files ({}): {} segments, {} batches, {} records. ", count_text(tally.files),
-                      size_text(tally.bytes), count_text(tally.segments), count_text(tally.batches),
-                      count_text(tally.records)));
-    print(tally.damage.empty()
+    for (const Corruption& entry : stats.corruptions)
+      print(fmt::format("{}:{}: {}\n", entry.path, entry.position, entry.reason));
+    print(fmt::format("Checked {} files ({}): {} segments, {} batches, {} records. ", format_count(stats.files),
+                      format_size(stats.bytes), format_count(stats.segments), format_count(stats.batches),
+                      format_count(stats.records)));
+    print(stats.corruptions.empty()
               ? std::string("No corruption found.\n")
-              : fmt::format("Found {} error{}.\n", tally.damage.size(), tally.damage.size() == 1 ? "" : "s"));
+              : fmt::format("Found {} error{}.\n", stats.corruptions.size(), stats.corruptions.size() == 1 ? "" : "s"));
   }
-  return tally.damage.empty() ? ExitCode::ok : ExitCode::damaged;
+  return stats.corruptions.empty() ? ExitCode::ok : ExitCode::corrupt;
 }
 
 }  // namespace
@@ -172,7 +174,7 @@ void add_log_verify(Command log, Context& context) {
   Command command = log.add_command(
       "verify", "Verify files, partitions or entire log directories; exit code 4 if corruption is found");
   command.add_option("path", *paths, "Files, partition directories or log directories").required();
-  command.runs([paths, &context] { return verify(context, *paths); });
+  command.set_handler([paths, &context] { return verify(context, *paths); });
 }
 
 }  // namespace moldau::cli

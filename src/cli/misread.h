@@ -12,13 +12,13 @@ class ParseError;
 
 namespace moldau::cli {
 
-struct Misread {
+struct UsageError {
   std::string message;  // identifies the invalid argument; excludes the program name
   std::string command;  // the innermost command that was parsed, such as "moldau topic create"
 };
 
 // `error` is the exception that `app` threw while parsing `args`, which start with the program name.
-[[nodiscard]] Misread misread_of(const CLI::ParseError& error, const CLI::App& app,
-                                 const std::vector<std::string>& words);
+[[nodiscard]] UsageError to_usage_error(const CLI::ParseError& error, const CLI::App& app,
+                                        const std::vector<std::string>& args);
 
 }  // namespace moldau::cli

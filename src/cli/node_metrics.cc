@@ -24,7 +24,7 @@ namespace {
 
 // Each partition has about 25 series. With more partitions than this, a scrape would take the node a second and cost
 // Prometheus gigabytes.
-constexpr ptrdiff_t most_partitions_in_detail = 10'000;
+constexpr ptrdiff_t max_partitions_in_detail = 10'000;
 
 class NodeMetrics final : public admin::MetricsSource {
  public:
@@ -39,21 +39,22 @@ class NodeMetrics final : public admin::MetricsSource {
   }
 
   std::vector<MetricFamily> collect(admin::Detail detail) override {
-    std::vector<MetricFamily> all = node_.counted();
+    std::vector<MetricFamily> all = node_.recorded_metrics();
     const size_t hung = watch_.hung_shards().size();
     all.push_back({"moldau_hung_shards",
                    "Number of unresponsive shards.",
                    MetricKind::gauge,
                    {MetricSample{.value = static_cast<double>(hung)}}});
-    std::optional<server::Node::Measured> measured = hung == 0 ? ask_shards() : std::nullopt;
-    const auto partitions = measured ? std::ranges::distance(broker::all_logs(measured->broker)) : 0;
-    if (detail == admin::Detail::suitable)
-      detail = partitions > most_partitions_in_detail ? admin::Detail::topics : admin::Detail::partitions;
+    std::optional<server::Node::Measurements> measurements = hung == 0 ? collect_from_shards() : std::nullopt;
+    const auto partitions = measurements ? std::ranges::distance(broker::all_logs(measurements->broker)) : 0;
+    if (detail == admin::Detail::automatic)
+      detail = partitions > max_partitions_in_detail ? admin::Detail::topics : admin::Detail::partitions;
     const bool is_by_topic = detail == admin::Detail::topics;
-    if (measured) {
-      merge_metrics(all, std::move(measured->others));
-      merge_metrics(all, broker::broker_metrics(measured->broker,
-                                                is_by_topic ? broker::SeriesOf::topics : broker::SeriesOf::partitions));
+    if (measurements) {
+      merge_metrics(all, std::move(measurements->others));
+      merge_metrics(all,
+                    broker::broker_metrics(measurements->broker, is_by_topic ? broker::SeriesGranularity::topics
+                                                                             : broker::SeriesGranularity::partitions));
     }
     if (is_by_topic) admin::sum_partitions(all);
     return all;
@@ -62,7 +63,7 @@ class NodeMetrics final : public admin::MetricsSource {
   Readiness readiness() override {
     if (auto hung = watch_.hung_shards(); !hung.empty()) return {.reason = std::move(hung.front())};
     if (node_.is_ready()) return {.is_ready = true};
-    return {.reason = node_.obstacle()};
+    return {.reason = node_.not_ready_reason()};
   }
 
   std::vector<std::string> problems() override { return node_.problems(); }
@@ -80,14 +81,15 @@ class NodeMetrics final : public admin::MetricsSource {
   }
 
   // Returns null if the shards do not respond in time.
-  std::optional<server::Node::Measured> ask_shards() {
-    using Measured = std::optional<server::Node::Measured>;
+  std::optional<server::Node::Measurements> collect_from_shards() {
+    using Measured = std::optional<server::Node::Measurements>;
     if (!node_.is_ready()) return std::nullopt;
-    std::promise<Measured> answer;
-    std::future<Measured> given = answer.get_future();
-    node_.measure([answer = std::move(answer)](Measured measured) mutable { answer.set_value(std::move(measured)); });
-    if (given.wait_for(std::chrono::seconds(2)) != std::future_status::ready) return std::nullopt;
-    return given.get();
+    std::promise<Measured> promise;
+    std::future<Measured> future = promise.get_future();
+    node_.measure(
+        [promise = std::move(promise)](Measured measurements) mutable { promise.set_value(std::move(measurements)); });
+    if (future.wait_for(std::chrono::seconds(2)) != std::future_status::ready) return std::nullopt;
+    return future.get();
   }
 
   server::Node& node_;
@@ -96,19 +98,19 @@ class NodeMetrics final : public admin::MetricsSource {
 };
 
 admin::HostNames host_names(const metadata::LoadedConfig& config) {
-  char machine[256] = "";
-  (void)gethostname(machine, sizeof machine - 1);
-  admin::HostNames names{"localhost", lower_case(machine), lower_case(config.node.own.http_host)};
+  char hostname[256] = "";
+  (void)gethostname(hostname, sizeof hostname - 1);
+  admin::HostNames names{"localhost", lower_case(hostname), lower_case(config.node.extensions.http_host)};
   for (const auto& listener : config.node.network.advertised_listeners) names.insert(lower_case(listener.host));
-  for (const std::string& name : metadata::node_list(config.given, "moldau.http.allowed.hosts"))
+  for (const std::string& name : metadata::node_list(config.static_config, "moldau.http.allowed.hosts"))
     names.insert(lower_case(name));
   return names;
 }
 
 struct Http {
   std::unique_ptr<NodeMetrics> source;
-  std::unique_ptr<admin::HttpServer> server;  // destroyed before the source that it uses
-  std::unique_ptr<admin::Pages> console;      // destroyed first: it holds server connections
+  std::unique_ptr<admin::HttpServer> server;    // destroyed before the source that it uses
+  std::unique_ptr<admin::PageHandler> console;  // destroyed first: it holds server connections
 
   ~Http() {
     if (server != nullptr) server->stop();
@@ -118,7 +120,7 @@ struct Http {
 }  // namespace
 
 std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfig& config) {
-  const metadata::OwnConfig& own = config.node.own;
+  const metadata::MoldauConfig& own = config.node.extensions;
   auto http = std::make_shared<Http>();
   http->source = std::make_unique<NodeMetrics>(node);
   http->console = console::make_console(node, config);

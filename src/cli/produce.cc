@@ -20,8 +20,8 @@ namespace {
 struct ProduceOptions {
   std::string topic;
   std::string key_separator;
-  std::string null_text;
-  bool has_null_text = false;
+  std::string null_marker;
+  bool has_null_marker = false;
   std::vector<std::string> headers;
   std::string acks = "all";
   bool without_idempotence = false;
@@ -33,7 +33,7 @@ struct ProduceOptions {
   bool no_create = false;
 };
 
-struct ProduceTally {
+struct ProduceStats {
   int64_t sent = 0;
   int64_t written = 0;
   int64_t bytes = 0;
@@ -42,7 +42,7 @@ struct ProduceTally {
 };
 
 std::optional<Bytes> bytes_or_null(const ProduceOptions& options, std::string_view text) {
-  if (options.has_null_text && text == options.null_text) return std::nullopt;
+  if (options.has_null_marker && text == options.null_marker) return std::nullopt;
   return to_bytes(text);
 }
 
@@ -53,9 +53,9 @@ client::OutgoingRecord record_of(const ProduceOptions& options,
   if (options.partition >= 0) record.partition = options.partition;
   if (!options.key_separator.empty()) {
     // As in kcat, a line without the separator is a value without a key.
-    if (const size_t at = line.find(options.key_separator); at != std::string_view::npos) {
-      record.key = bytes_or_null(options, line.substr(0, at));
-      line.remove_prefix(at + options.key_separator.size());
+    if (const size_t separator = line.find(options.key_separator); separator != std::string_view::npos) {
+      record.key = bytes_or_null(options, line.substr(0, separator));
+      line.remove_prefix(separator + options.key_separator.size());
     }
   }
   record.value = bytes_or_null(options, line);
@@ -63,17 +63,17 @@ client::OutgoingRecord record_of(const ProduceOptions& options,
   return record;
 }
 
-void report(const Context& context, const ProduceOptions& options, const ProduceTally& tally, double seconds) {
+void report(const Context& context, const ProduceOptions& options, const ProduceStats& stats, double seconds) {
   if (context.is_json) {
     print_json(boost::json::object{{"topic", options.topic},
-                                   {"written", tally.written},
-                                   {"failed", tally.failed},
-                                   {"bytes", tally.bytes},
+                                   {"written", stats.written},
+                                   {"failed", stats.failed},
+                                   {"bytes", stats.bytes},
                                    {"seconds", seconds}});
-  } else if (is_error_terminal() || tally.failed > 0) {
-    fmt::print(stderr, "Wrote {} record{} ({}) to {} in {}.\n", count_text(tally.written),
-               tally.written == 1 ? "" : "s", size_text(static_cast<uint64_t>(tally.bytes)), options.topic,
-               duration_text(static_cast<int64_t>(seconds * 1000)));
+  } else if (is_error_terminal() || stats.failed > 0) {
+    fmt::print(stderr, "Wrote {} record{} ({}) to {} in {}.\n", format_count(stats.written),
+               stats.written == 1 ? "" : "s", format_size(static_cast<uint64_t>(stats.bytes)), options.topic,
+               format_duration(static_cast<int64_t>(seconds * 1000)));
   }
 }
 
@@ -82,7 +82,7 @@ task<void> warn_of_ignored_header(const Context& context, const std::string& top
                                   std::vector<std::pair<std::string, std::string>> headers, client::Cluster& cluster) {
   std::erase_if(headers, [](const auto& header) { return !doctor::is_delivery_header(header.first); });
   if (headers.empty()) co_return;
-  const auto configs = co_await client::configs_of_topics(cluster, {topic}, doctor::schedule_config_names());
+  const auto configs = co_await client::describe_topic_configs(cluster, {topic}, doctor::schedule_config_names());
   if (!configs || !configs->contains(topic)) co_return;
   const doctor::ScheduleSettings settings = doctor::schedule_settings(configs->at(topic));
   for (const auto& [name, value] : headers)
@@ -102,11 +102,11 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
 
   client::Producer producer(cluster, producer_options);
   LineSource lines(STDIN_FILENO, stop);
-  ProduceTally tally;
+  ProduceStats stats;
   Progress progress(!context.is_json && ::isatty(STDIN_FILENO) != 1);
   runtime::Shard& shard = runtime::Shard::current();
   double due_us = static_cast<double>(shard.now_us());
-  while (!tally.first_error) {
+  while (!stats.first_error) {
     const std::optional<std::string> line = co_await lines.next();
     if (!line) break;
     if (options.rate > 0) {
@@ -116,31 +116,31 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
     }
     client::OutgoingRecord record = record_of(options, headers, *line);
     const auto size = static_cast<int64_t>(line->size());
-    const auto queued = co_await producer.send(std::move(record), [&tally, size](const auto& outcome) {
+    const auto queued = co_await producer.send(std::move(record), [&stats, size](const auto& outcome) {
       if (outcome) {
-        ++tally.written;
-        tally.bytes += size;
+        ++stats.written;
+        stats.bytes += size;
       } else {
-        ++tally.failed;
-        if (!tally.first_error) tally.first_error = outcome.error();
+        ++stats.failed;
+        if (!stats.first_error) stats.first_error = outcome.error();
       }
     });
     if (!queued) {
-      ++tally.failed;
-      if (!tally.first_error) tally.first_error = queued.error();
+      ++stats.failed;
+      if (!stats.first_error) stats.first_error = queued.error();
       break;
     }
     // Reading from a file never suspends, so without this yield no response would be processed.
-    if (++tally.sent % 64 == 0) co_await runtime::yield();
+    if (++stats.sent % 64 == 0) co_await runtime::yield();
     if (progress.is_due())
-      progress.show(
-          fmt::format("{} records, {}, {}/s", count_text(tally.written), size_text(static_cast<uint64_t>(tally.bytes)),
-                      count_text(static_cast<int64_t>(static_cast<double>(tally.written) / progress.seconds()))));
+      progress.show(fmt::format(
+          "{} records, {}, {}/s", format_count(stats.written), format_size(static_cast<uint64_t>(stats.bytes)),
+          format_count(static_cast<int64_t>(static_cast<double>(stats.written) / progress.seconds()))));
   }
   co_await producer.close();
   progress.clear();
-  report(context, options, tally, progress.seconds());
-  if (tally.first_error) co_return fail_with(context, *tally.first_error);
+  report(context, options, stats, progress.seconds());
+  if (stats.first_error) co_return fail_with(context, *stats.first_error);
   co_return stop.is_requested ? ExitCode::interrupted : ExitCode::ok;
 }
 
@@ -152,12 +152,13 @@ std::optional<client::ProducerOptions> producer_options_of(const Context& contex
   else if (options.acks == "1" || options.acks == "0")
     producer.acks = static_cast<int16_t>(options.acks.front() - '0');
   else {
-    complain(context, fmt::format("invalid acks '{}'", options.acks), "Use --acks all, 1 or 0");
+    print_error(context, fmt::format("invalid acks '{}'", options.acks), "Use --acks all, 1 or 0");
     return std::nullopt;
   }
   const auto codec = protocol::parse_codec(options.codec);
   if (!codec) {
-    complain(context, fmt::format("unknown codec '{}'", options.codec), "Use --codec none, gzip, snappy, lz4 or zstd");
+    print_error(context, fmt::format("unknown codec '{}'", options.codec),
+                "Use --codec none, gzip, snappy, lz4 or zstd");
     return std::nullopt;
   }
   producer.codec = *codec;
@@ -178,38 +179,38 @@ void add_produce(Command app, Context& context) {
   command.add_option("topic", options->topic, "The topic").required();
   command.add_option("-K,--key-separator", options->key_separator,
                      "Separator between the key and the value in each line");
-  const Argument null_text =
-      command.add_option("--null", options->null_text, "Send null for keys and values equal to this");
+  const Argument null_marker =
+      command.add_option("--null", options->null_marker, "Send null for keys and values equal to this");
   command.add_option("-H,--header", options->headers, "Add the header name=value to each record; may be repeated");
   command
       .add_option("-p,--partition", options->partition,
                   "Write to this partition only (default: chosen by the key, as Java clients do)")
-      .not_negative();
+      .non_negative();
   command
       .add_option("-a,--acks", options->acks,
                   "Acknowledgements to wait for: all (in-sync replicas), 1 (the leader) or 0 (none)")
-      .shows_default();
+      .show_default();
   command.add_flag("--no-idempotence", options->without_idempotence,
                    "Disable idempotence, so that retries may write duplicates (implied by --acks 1 and 0)");
-  command.add_option("-z,--codec", options->codec, "Compression: none, gzip, snappy, lz4 or zstd").shows_default();
+  command.add_option("-z,--codec", options->codec, "Compression: none, gzip, snappy, lz4 or zstd").show_default();
   command.add_option("--rate", options->rate, "Maximum number of records per second").positive();
   command.add_option("--batch-bytes", options->batch_bytes, "Maximum size of a batch before compression")
       .between(1, 1 << 30)
-      .shows_default();
+      .show_default();
   command.add_option("--linger-ms", options->linger_ms, "How long a batch waits for more records, in milliseconds")
       .between(0, 60'000)
-      .shows_default();
+      .show_default();
   command.add_flag("--no-create", options->no_create,
                    "Fail if the topic does not exist, even if the broker would create it");
-  command.runs([options, null_text, &context] {
-    options->has_null_text = null_text.is_given();
+  command.set_handler([options, null_marker, &context] {
+    options->has_null_marker = null_marker.is_given();
     const auto producer = producer_options_of(context, *options);
     if (!producer) return ExitCode::usage;
     std::vector<std::pair<std::string, std::string>> headers;
     for (const std::string& header : options->headers) {
       auto parsed = parse_key_value(header);
       if (!parsed) {
-        complain(context, fmt::format("invalid header '{}'", header), "Use --header name=value");
+        print_error(context, fmt::format("invalid header '{}'", header), "Use --header name=value");
         return ExitCode::usage;
       }
       headers.push_back(std::move(*parsed));

@@ -11,8 +11,8 @@ namespace moldau::cli {
 
 namespace {
 
-constexpr int64_t quiet_us = 1'000'000;
-constexpr int64_t step_us = 200'000;
+constexpr int64_t progress_delay_us = 1'000'000;
+constexpr int64_t progress_interval_us = 200'000;
 
 int64_t now_us() {
   return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now().time_since_epoch())
@@ -21,12 +21,12 @@ int64_t now_us() {
 
 }  // namespace
 
-Progress::Progress(bool is_wanted) : is_active_(is_wanted && is_error_terminal()), started_us_(now_us()) {}
+Progress::Progress(bool is_enabled) : is_active_(is_enabled && is_error_terminal()), started_us_(now_us()) {}
 
 bool Progress::is_due() {
   if (!is_active_) return false;
   const int64_t now = now_us();
-  if (now - started_us_ < quiet_us || now - shown_us_ < step_us) return false;
+  if (now - started_us_ < progress_delay_us || now - shown_us_ < progress_interval_us) return false;
   shown_us_ = now;
   return true;
 }

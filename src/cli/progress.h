@@ -10,7 +10,7 @@ namespace moldau::cli {
 class Progress {
  public:
   // Never prints if `is_enabled` is false (JSON or quiet mode).
-  explicit Progress(bool is_wanted);
+  explicit Progress(bool is_enabled);
   ~Progress() { clear(); }
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;

@@ -18,22 +18,24 @@ std::optional<client::QuotaEntity> quota_entity(const Context& context, const Qu
     const char* type;
     const char* option;
     const std::string& name;
-    bool every;
+    bool is_default;
   };
   const Part parts[] = {{"user", "user", options.user, options.every_user},
                         {"client-id", "client", options.client, options.every_client},
                         {"ip", "ip", options.ip, options.every_ip}};
   client::QuotaEntity entity;
   for (const Part& part : parts) {
-    if (part.every && !part.name.empty()) {
-      complain(context, fmt::format("--{0} and --every-{0} are mutually exclusive", part.option),
-               "Specify only one of them");
+    if (part.is_default && !part.name.empty()) {
+      print_error(context, fmt::format("--{0} and --every-{0} are mutually exclusive", part.option),
+                  "Specify only one of them");
       return std::nullopt;
     }
-    if (part.every || !part.name.empty()) entity[part.type] = part.every ? std::nullopt : std::optional(part.name);
+    if (part.is_default || !part.name.empty())
+      entity[part.type] = part.is_default ? std::nullopt : std::optional(part.name);
   }
   if (!entity.empty()) return entity;
-  complain(context, "no quota entity specified", "Specify --user NAME, --client ID or --ip ADDRESS, or --every-client");
+  print_error(context, "no quota entity specified",
+              "Specify --user NAME, --client ID or --ip ADDRESS, or --every-client");
   return std::nullopt;
 }
 
@@ -42,9 +44,9 @@ std::string describe_quota_entity(const client::QuotaEntity& entity) {
   for (const char* type : {"user", "client-id", "ip"}) {
     const auto part = entity.find(type);
     if (part == entity.end()) continue;
-    const std::string_view shown = part->first == "client-id" ? "client" : std::string_view(part->first);
+    const std::string_view label = part->first == "client-id" ? "client" : std::string_view(part->first);
     text += fmt::format("{}{}", text.empty() ? "" : ", ",
-                        part->second ? fmt::format("{} {}", shown, *part->second) : fmt::format("every {}", shown));
+                        part->second ? fmt::format("{} {}", label, *part->second) : fmt::format("every {}", label));
   }
   return text;
 }

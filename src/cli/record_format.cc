@@ -130,7 +130,7 @@ std::string RecordFormat::operator()(const client::TopicPartition& partition,
         text += std::to_string(record.timestamp_ms);
         break;
       case 'I':
-        text += instant_text(record.timestamp_ms);
+        text += format_timestamp(record.timestamp_ms);
         break;
       case 'k':
         text += text_of(record.key);

@@ -15,13 +15,13 @@ bool RecordOutput::put(const client::TopicPartition& partition, const client::Fe
   ++count_;
   bytes_ += static_cast<int64_t>((record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0));
   if (progress_.is_due()) {
-    progress_.show(fmt::format("{} records, {}, {}/s", count_text(count_), size_text(static_cast<uint64_t>(bytes_)),
-                               count_text(static_cast<int64_t>(static_cast<double>(count_) / progress_.seconds()))));
+    progress_.show(fmt::format("{} records, {}, {}/s", format_count(count_), format_size(static_cast<uint64_t>(bytes_)),
+                               format_count(static_cast<int64_t>(static_cast<double>(count_) / progress_.seconds()))));
   }
-  return is_written() && (!options_.count || count_ < *options_.count);
+  return is_output_ok() && (!options_.count || count_ < *options_.count);
 }
 
-bool RecordOutput::is_written() {
+bool RecordOutput::is_output_ok() {
   if (std::ferror(stdout) == 0) return true;
   if (write_error_ == 0) write_error_ = errno;
   return false;
@@ -29,7 +29,7 @@ bool RecordOutput::is_written() {
 
 bool RecordOutput::flush() {
   (void)std::fflush(stdout);
-  return is_written();
+  return is_output_ok();
 }
 
 ExitCode RecordOutput::exit_code_at_end(const Context& context) const {
@@ -44,8 +44,9 @@ ExitCode RecordOutput::exit_code_at_end(const Context& context) const {
 void RecordOutput::report() {
   progress_.clear();
   if (!is_error_terminal() || (is_output_terminal() && !options_.is_quiet)) return;
-  fmt::print(stderr, "Read {} record{} ({}) in {}.\n", count_text(count_), count_ == 1 ? "" : "s",
-             size_text(static_cast<uint64_t>(bytes_)), duration_text(static_cast<int64_t>(progress_.seconds() * 1000)));
+  fmt::print(stderr, "Read {} record{} ({}) in {}.\n", format_count(count_), count_ == 1 ? "" : "s",
+             format_size(static_cast<uint64_t>(bytes_)),
+             format_duration(static_cast<int64_t>(progress_.seconds() * 1000)));
 }
 
 }  // namespace moldau::cli

@@ -70,20 +70,20 @@ client::client_result<> require_leaders(const Placement& placement, const std::v
 // Counts the partitions that are still being reassigned or do not have their target replicas. Sets `in_progress` to the
 // number still being reassigned.
 task<client::client_result<size_t>> count_unfinished(client::Cluster& cluster, const std::vector<ReplicaMove>& moves,
-                                                     size_t& under_way) {
+                                                     size_t& in_progress) {
   MOLDAU_CO_TRY(const auto reassignments, co_await client::list_reassignments(cluster));
   MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
   size_t unfinished = 0;
-  under_way = 0;
+  in_progress = 0;
   for (const ReplicaMove& move : moves) {
-    const bool moves_still =
+    const bool is_reassigning =
         std::ranges::binary_search(reassignments, move.partition, {}, &client::Reassignment::partition);
-    under_way += moves_still ? 1 : 0;
+    in_progress += is_reassigning ? 1 : 0;
     const auto topic = std::ranges::lower_bound(topics, move.partition.topic, {}, &client::TopicMetadata::name);
     if (topic == topics.end() || topic->name != move.partition.topic) continue;  // deleted since
     const auto index = static_cast<size_t>(move.partition.partition);
     if (index >= topic->partitions.size()) continue;  // deleted and recreated
-    unfinished += moves_still || topic->partitions[index].replicas != move.to ? 1 : 0;
+    unfinished += is_reassigning || topic->partitions[index].replicas != move.to ? 1 : 0;
   }
   co_return unfinished;
 }
@@ -93,12 +93,12 @@ task<ExitCode> wait_for_moves(const Context& context, client::Cluster& cluster, 
   std::fflush(stdout);
   Progress progress(!context.is_json);
   for (int idle_polls = 0; idle_polls < max_idle_polls;) {
-    size_t under_way = 0;
-    const auto unfinished = co_await count_unfinished(cluster, moves, under_way);
-    if (!unfinished && !client::is_worth_retrying(unfinished.error())) co_return fail_with(context, unfinished.error());
+    size_t in_progress = 0;
+    const auto unfinished = co_await count_unfinished(cluster, moves, in_progress);
+    if (!unfinished && !client::should_retry(unfinished.error())) co_return fail_with(context, unfinished.error());
     if (unfinished && *unfinished == 0) co_return ExitCode::ok;
     if (unfinished) {
-      idle_polls = under_way == 0 ? idle_polls + 1 : 0;
+      idle_polls = in_progress == 0 ? idle_polls + 1 : 0;
       if (progress.is_due())
         progress.show(fmt::format("{} of {} partitions moved", moves.size() - *unfinished, moves.size()));
     }
@@ -106,59 +106,60 @@ task<ExitCode> wait_for_moves(const Context& context, client::Cluster& cluster, 
       co_await stop.changed.wait_until(runtime::Shard::current().now_us() + move_poll_interval_us);
     if (stop.is_requested) {
       progress.clear();
-      complain(context, "interrupted; the reassignments continue on the brokers",
-               "moldau cluster reassign --list shows their progress, and --cancel reverts them");
+      print_error(context, "interrupted; the reassignments continue on the brokers",
+                  "moldau cluster reassign --list shows their progress, and --cancel reverts them");
       co_return ExitCode::interrupted;
     }
   }
   progress.clear();
-  complain(context, "some reassignments ended without reaching their target replicas",
-           "Another command may have canceled them");
+  print_error(context, "some reassignments ended without reaching their target replicas",
+              "Another command may have canceled them");
   co_return ExitCode::failed;
 }
 
 // Starts the reassignments, and removes the rejected ones from `moves`.
 task<ExitCode> begin_moves(const Context& context, client::Cluster& cluster, std::vector<ReplicaMove>& moves) {
-  std::vector<client::NewReplicas> wanted;
-  for (const ReplicaMove& move : moves) wanted.push_back({move.partition, move.to});
-  const auto refused = co_await client::reassign(cluster, std::move(wanted));
-  if (!refused) {
+  std::vector<client::NewReplicas> targets;
+  for (const ReplicaMove& move : moves) targets.push_back({move.partition, move.to});
+  const auto errors = co_await client::reassign(cluster, std::move(targets));
+  if (!errors) {
     moves.clear();
-    co_return fail_with(context, refused.error());
+    co_return fail_with(context, errors.error());
   }
-  for (const client::PartitionError& one : *refused) {
-    complain(context, one.error);
-    std::erase_if(moves, [&](const ReplicaMove& move) { return move.partition == one.partition; });
+  for (const client::PartitionError& entry : *errors) {
+    print_error(context, entry.error);
+    std::erase_if(moves, [&](const ReplicaMove& move) { return move.partition == entry.partition; });
   }
-  co_return refused->empty() ? ExitCode::ok : ExitCode::failed;
+  co_return errors->empty() ? ExitCode::ok : ExitCode::failed;
 }
 
 void show_outcome(const Context& context, size_t partitions, bool is_finished) {
   if (context.is_json)
     print_json(boost::json::object{{"partitions", partitions}, {"finished", is_finished}});
   else if (is_finished)
-    print(fmt::format("Moved {}.\n", counted(partitions, "partition")));
+    print(fmt::format("Moved {}.\n", pluralize(partitions, "partition")));
   else
     print(fmt::format("Started reassigning {}. Progress: moldau cluster reassign --list\n",
-                      counted(partitions, "partition")));
+                      pluralize(partitions, "partition")));
 }
 
 }  // namespace
 
-bool read_throttle(const Context& context, const std::string& text, MoveOptions& options) {
+bool parse_throttle(const Context& context, const std::string& text, MoveOptions& options) {
   if (text.empty()) return true;
   options.bytes_per_second = parse_size(text);
   if (options.bytes_per_second && *options.bytes_per_second > 0) return true;
-  complain(context, fmt::format("invalid throttle rate '{}'", text), "Specify bytes per second, such as 50MB or 800kB");
+  print_error(context, fmt::format("invalid throttle rate '{}'", text),
+              "Specify bytes per second, such as 50MB or 800kB");
   return false;
 }
 
-ExitCode refuse_move(const Context& context, const client::Error& error) {
-  complain(context, error);
+ExitCode reject_move(const Context& context, const client::Error& error) {
+  print_error(context, error);
   return ExitCode::failed;
 }
 
-task<client::client_result<Placement>> ask_for_placement(client::Cluster& cluster) {
+task<client::client_result<Placement>> fetch_placement(client::Cluster& cluster) {
   Placement placement;
   MOLDAU_CO_TRY(placement.cluster, co_await client::describe_cluster(cluster));
   MOLDAU_CO_TRY(placement.reassignments, co_await client::list_reassignments(cluster));
@@ -170,7 +171,7 @@ task<client::client_result<Placement>> ask_for_placement(client::Cluster& cluste
     const auto directories = co_await client::log_directories_of(cluster, broker.id);
     if (!directories || directories->empty() ||
         !std::ranges::all_of(*directories, &client::LogDirectoryMetadata::is_cordoned))
-      placement.receivers.insert(broker.id);
+      placement.target_brokers.insert(broker.id);
   }
   co_return placement;
 }
@@ -179,19 +180,20 @@ client::client_result<> require_running(const client::ClusterDescription& cluste
   const auto* found = cluster.find(broker);
   if (found != nullptr && !found->is_fenced) return {};
   std::vector<int32_t> running;
-  for (const auto& one : cluster.brokers)
-    if (!one.is_fenced) running.push_back(one.id);
+  for (const auto& entry : cluster.brokers)
+    if (!entry.is_fenced) running.push_back(entry.id);
   return fail(client::Error{.message = fmt::format("broker {} {}; nothing was moved", broker,
                                                    found == nullptr ? "does not exist" : "is fenced"),
                             .advice = fmt::format("Running brokers: {}", fmt::join(running, ", "))});
 }
 
-task<ExitCode> carry_out(const Context& context, MoveOptions options, client::Cluster& cluster, StopRequest& stop,
-                         const Placement& placement, std::vector<ReplicaMove> moves) {
-  if (const auto led = require_leaders(placement, moves); !led) co_return refuse_move(context, led.error());
+task<ExitCode> execute_moves(const Context& context, MoveOptions options, client::Cluster& cluster, StopRequest& stop,
+                             const Placement& placement, std::vector<ReplicaMove> moves) {
+  if (const auto has_leaders = require_leaders(placement, moves); !has_leaders)
+    co_return reject_move(context, has_leaders.error());
   show_plan(context, moves, options.is_dry_run);
   if (moves.empty() || options.is_dry_run) co_return ExitCode::ok;
-  if (!confirm(options.is_sure, fmt::format("Move {}?", counted(moves.size(), "partition"))))
+  if (!confirm(options.assume_yes, fmt::format("Move {}?", pluralize(moves.size(), "partition"))))
     co_return ExitCode::failed;
   std::set<std::string> topics;
   for (const ReplicaMove& move : moves) topics.insert(move.partition.topic);
@@ -200,20 +202,21 @@ task<ExitCode> carry_out(const Context& context, MoveOptions options, client::Cl
     if (!set) co_return fail_with(context, set.error());
   }
   ExitCode exit_code = co_await begin_moves(context, cluster, moves);
-  const bool waits = options.waits || options.bytes_per_second;
-  if (waits && !moves.empty())
-    if (const ExitCode waited = co_await wait_for_moves(context, cluster, stop, moves); waited != ExitCode::ok)
-      exit_code = waited;
+  const bool should_wait = options.should_wait || options.bytes_per_second;
+  if (should_wait && !moves.empty())
+    if (const ExitCode wait_exit_code = co_await wait_for_moves(context, cluster, stop, moves);
+        wait_exit_code != ExitCode::ok)
+      exit_code = wait_exit_code;
   if (options.bytes_per_second && exit_code == ExitCode::interrupted) {
-    complain(context, "the replication throttle is still in place",
-             "When the reassignments are complete, run: moldau cluster reassign --unthrottle");
+    print_error(context, "the replication throttle is still in place",
+                "When the reassignments are complete, run: moldau cluster reassign --unthrottle");
   } else if (options.bytes_per_second) {
     const auto removed = co_await remove_throttle(cluster, placement.cluster, topics);
     if (!removed)
-      complain(context, "failed to remove a replication throttle: " + removed.error().message,
-               "Once that is fixed, run: moldau cluster reassign --unthrottle");
+      print_error(context, "failed to remove a replication throttle: " + removed.error().message,
+                  "Once that is fixed, run: moldau cluster reassign --unthrottle");
   }
-  if (exit_code == ExitCode::ok) show_outcome(context, moves.size(), waits);
+  if (exit_code == ExitCode::ok) show_outcome(context, moves.size(), should_wait);
   co_return exit_code;
 }
 

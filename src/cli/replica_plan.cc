@@ -15,9 +15,10 @@ void apply_reassignments(std::vector<client::TopicMetadata>& topics,
   for (client::TopicMetadata& topic : topics)
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const client::TopicPartition name{topic.name, static_cast<int32_t>(index)};
-      for (const auto& moving : std::ranges::equal_range(reassignments, name, {}, &client::Reassignment::partition))
+      for (const auto& reassignment :
+           std::ranges::equal_range(reassignments, name, {}, &client::Reassignment::partition))
         std::erase_if(topic.partitions[index].replicas, [&](int32_t replica) {
-          return std::ranges::find(moving.removing, replica) != moving.removing.end();
+          return std::ranges::find(reassignment.removing, replica) != reassignment.removing.end();
         });
     }
 }
@@ -36,9 +37,9 @@ class ReplicaPlanner {
   void count(const std::string& topic, const Replicas& replicas) {
     for (size_t i = 0; i < replicas.size(); ++i) {
       if (replicas[i] == vacant) continue;
-      ++held_[replicas[i]];
-      ++held_of_topic_[{topic, replicas[i]}];
-      if (i == 0) ++led_of_topic_[{topic, replicas[i]}], ++led_[replicas[i]];
+      ++replica_counts_[replicas[i]];
+      ++topic_replica_counts_[{topic, replicas[i]}];
+      if (i == 0) ++topic_leader_counts_[{topic, replicas[i]}], ++leader_counts_[replicas[i]];
     }
   }
 
@@ -65,13 +66,15 @@ class ReplicaPlanner {
     }
     if (added.empty()) return true;
     // The first replica is the preferred leader, so order the new replicas to balance leadership too.
-    std::ranges::sort(added, {},
-                      [&](int32_t broker) { return std::tuple(led_of_topic_[{topic, broker}], led_[broker], broker); });
+    std::ranges::sort(added, {}, [&](int32_t broker) {
+      return std::tuple(topic_leader_counts_[{topic, broker}], leader_counts_[broker], broker);
+    });
     auto next = added.begin();
     for (int32_t& replica : replicas)
       if (replica == vacant) replica = *next++;
-    if (replicas.front() == added.front()) ++led_of_topic_[{topic, added.front()}], ++led_[added.front()];
-    for (const int32_t broker : added) ++held_[broker], ++held_of_topic_[{topic, broker}];
+    if (replicas.front() == added.front())
+      ++topic_leader_counts_[{topic, added.front()}], ++leader_counts_[added.front()];
+    for (const int32_t broker : added) ++replica_counts_[broker], ++topic_replica_counts_[{topic, broker}];
     return true;
   }
 
@@ -79,12 +82,12 @@ class ReplicaPlanner {
   std::optional<int32_t> choose(const std::string& topic, const Replicas& kept, const Replicas& added) {
     using Cost = std::tuple<int64_t, int64_t, int64_t, int32_t>;
     std::optional<Cost> best;
-    for (const int32_t broker : goal_.receivers) {
+    for (const int32_t broker : goal_.target_brokers) {
       const auto is_taken = [&](const Replicas& list) { return std::ranges::find(list, broker) != list.end(); };
       if (is_taken(kept) || is_taken(added)) continue;
       const auto in_rack = [&](int32_t other) { return other != vacant && racks_[other] == racks_[broker]; };
-      const int64_t neighbors = std::ranges::count_if(kept, in_rack) + std::ranges::count_if(added, in_rack);
-      const Cost cost{neighbors, held_of_topic_[{topic, broker}], held_[broker], broker};
+      const int64_t same_rack_count = std::ranges::count_if(kept, in_rack) + std::ranges::count_if(added, in_rack);
+      const Cost cost{same_rack_count, topic_replica_counts_[{topic, broker}], replica_counts_[broker], broker};
       if (!best || cost < *best) best = cost;
     }
     return best ? std::optional(std::get<int32_t>(*best)) : std::nullopt;
@@ -92,10 +95,10 @@ class ReplicaPlanner {
 
   const PlacementGoal& goal_;
   std::map<int32_t, std::optional<std::string>> racks_;
-  std::map<int32_t, int64_t> held_;  // replicas by broker
-  std::map<int32_t, int64_t> led_;   // partitions by preferred leader
-  std::map<std::pair<std::string, int32_t>, int64_t> held_of_topic_;
-  std::map<std::pair<std::string, int32_t>, int64_t> led_of_topic_;
+  std::map<int32_t, int64_t> replica_counts_;  // replicas by broker
+  std::map<int32_t, int64_t> leader_counts_;   // partitions by preferred leader
+  std::map<std::pair<std::string, int32_t>, int64_t> topic_replica_counts_;
+  std::map<std::pair<std::string, int32_t>, int64_t> topic_leader_counts_;
 };
 
 }  // namespace
@@ -103,14 +106,14 @@ class ReplicaPlanner {
 result<std::vector<ReplicaMove>, std::string> plan_moves(const client::ClusterDescription& cluster,
                                                          const std::vector<client::TopicMetadata>& topics,
                                                          const PlacementGoal& goal) {
-  for (const int32_t broker : goal.receivers) MOLDAU_ASSERT(!goal.evicted.contains(broker));
+  for (const int32_t broker : goal.target_brokers) MOLDAU_ASSERT(!goal.evicted.contains(broker));
   ReplicaPlanner planner(cluster, goal);
   std::vector<ReplicaMove> moves;
   for (const client::TopicMetadata& topic : topics) {
-    const bool is_meant = !goal.topics || goal.topics->contains(topic.name);
+    const bool is_selected = !goal.topics || goal.topics->contains(topic.name);
     for (size_t index = 0; index < topic.partitions.size(); ++index) {
       const Replicas& replicas = topic.partitions[index].replicas;
-      Replicas kept = is_meant ? planner.vacate(replicas) : replicas;
+      Replicas kept = is_selected ? planner.vacate(replicas) : replicas;
       planner.count(topic.name, kept);
       if (kept != replicas) moves.push_back({{topic.name, static_cast<int32_t>(index)}, replicas, std::move(kept)});
     }

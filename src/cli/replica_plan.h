@@ -22,7 +22,7 @@ struct ReplicaMove {
 struct PlacementGoal {
   std::optional<std::set<std::string>> topics;  // null: all
   std::set<int32_t> evicted;                    // brokers that lose their replicas of these topics
-  std::set<int32_t> receivers;                  // may receive replicas; disjoint from `evicted`
+  std::set<int32_t> target_brokers;             // may receive replicas; disjoint from `evicted`
   std::optional<size_t> replication_factor;     // null: unchanged
 };
 

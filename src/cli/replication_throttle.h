@@ -21,13 +21,13 @@ struct ThrottledReplicas {
 
 // Call it before starting the reassignments. Skips fenced brokers, which do not replicate.
 [[nodiscard]] client::task<client::client_result<>> set_throttle(client::Cluster& cluster,
-                                                                 client::ClusterDescription described,
+                                                                 client::ClusterDescription description,
                                                                  std::vector<ReplicaMove> moves,
                                                                  int64_t bytes_per_second);
 // Removes the throttle configs from these topics and from all running brokers. If one broker does not respond, the
 // others are still unthrottled.
 [[nodiscard]] client::task<client::client_result<>> remove_throttle(client::Cluster& cluster,
-                                                                    client::ClusterDescription described,
+                                                                    client::ClusterDescription description,
                                                                     std::set<std::string> topics);
 
 }  // namespace moldau::cli

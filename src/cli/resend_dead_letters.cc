@@ -21,32 +21,32 @@ using client::OutgoingRecord;
 using client::task;
 
 constexpr int record_fetch_rounds = 20;
-constexpr int64_t letters_per_transaction = 500;
+constexpr int64_t records_per_transaction = 500;
 
 // A truncated record must not be written.
 client::FetchOptions for_whole_records(client::FetchOptions options, size_t field_max_bytes) {
   options = client::for_preview(options, field_max_bytes);
-  options.truncates = false;
+  options.truncate_fields = false;
   return options;
 }
 
 // Fetches the source record of a dead letter that has no copy. Returns null if it has been deleted or has expired.
-task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& letter,
+task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& dead_letter,
                                                                size_t field_max_bytes) {
   std::optional<OutgoingRecord> none;
   // The broker returns at least one full batch regardless of the limit (KIP-74).
   client::Fetcher fetcher(cluster,
                           for_whole_records({.partition_max_bytes = 1, .first_record_only = true}, field_max_bytes));
-  fetcher.assign(letter.source, letter.source_offset);
+  fetcher.assign(dead_letter.source, dead_letter.source_offset);
   for (int round = 0; round < record_fetch_rounds; ++round) {
     MOLDAU_CO_TRY(auto fetched, co_await fetcher.poll(500));
-    for (client::FetchedPartition& one : fetched) {
-      if (one.error && one.error->code == protocol::ErrorCode::offset_out_of_range) co_return none;
-      if (one.error && !client::is_worth_retrying(*one.error)) co_return fail(*one.error);
-      if (one.next_offset <= letter.source_offset) continue;
-      if (one.records.empty() || one.records.front().offset != letter.source_offset) co_return none;
-      client::FetchedRecord& record = one.records.front();
-      OutgoingRecord found = letter.record;
+    for (client::FetchedPartition& entry : fetched) {
+      if (entry.error && entry.error->code == protocol::ErrorCode::offset_out_of_range) co_return none;
+      if (entry.error && !client::should_retry(*entry.error)) co_return fail(*entry.error);
+      if (entry.next_offset <= dead_letter.source_offset) continue;
+      if (entry.records.empty() || entry.records.front().offset != dead_letter.source_offset) co_return none;
+      client::FetchedRecord& record = entry.records.front();
+      OutgoingRecord found = dead_letter.record;
       found.key = std::move(record.key);
       found.value = std::move(record.value);
       found.headers = std::move(record.headers);
@@ -54,8 +54,8 @@ task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& 
     }
   }
   co_return fail(Error{.kind = Error::Kind::timed_out,
-                       .message = fmt::format("cannot read offset {} of {}-{}", letter.source_offset,
-                                              letter.source.topic, letter.source.partition)});
+                       .message = fmt::format("cannot read offset {} of {}-{}", dead_letter.source_offset,
+                                              dead_letter.source.topic, dead_letter.source.partition)});
 }
 
 // Returns the size of a batch that holds only this record.
@@ -71,13 +71,13 @@ int64_t batch_bytes_of(const OutgoingRecord& record) {
 }
 
 // A source topic to which records are resent.
-struct ReturnTopic {
+struct ResendTarget {
   client::TopicPtr metadata;              // null: it does not exist
   int64_t max_message_bytes = INT64_MAX;  // unlimited if the config cannot be read
 };
 
-task<client_result<ReturnTopic>> look_up_topic(client::Cluster& cluster, std::string name) {
-  ReturnTopic topic;
+task<client_result<ResendTarget>> look_up_topic(client::Cluster& cluster, std::string name) {
+  ResendTarget topic;
   auto found = co_await cluster.topic(name);
   if (!found) {
     using enum protocol::ErrorCode;
@@ -87,8 +87,8 @@ task<client_result<ReturnTopic>> look_up_topic(client::Cluster& cluster, std::st
   }
   topic.metadata = *std::move(found);
   const std::string limit = "max.message.bytes";
-  if (auto configs = co_await client::configs_of_topics(cluster, {name}, {limit}))
-    topic.max_message_bytes = client::number_in((*configs)[name], limit).value_or(INT64_MAX);
+  if (auto configs = co_await client::describe_topic_configs(cluster, {name}, {limit}))
+    topic.max_message_bytes = client::config_as_number((*configs)[name], limit).value_or(INT64_MAX);
   co_return topic;
 }
 
@@ -101,104 +101,106 @@ class Resender {
         producer_(cluster, {.transactional_id = fmt::format("{}.{}", client::resending_group, topic_),
                             .records = {.buffer_max_bytes = 2 << 20, .allow_auto_create = false}}) {}
 
-  task<Resent> run() {
-    const auto done = co_await send_all();
-    if (!done) committed_.error = done.error();
-    if (!done && producer_.is_open()) (void)co_await producer_.abort();
+  task<ResendResult> run() {
+    const auto status = co_await send_all();
+    if (!status) committed_.error = status.error();
+    if (!status && producer_.is_open()) (void)co_await producer_.abort();
     co_await producer_.close();
     co_return committed_;
   }
 
  private:
   task<client_result<>> send_all() {
-    const int64_t began_ms = cluster_.environment().uptime_ms();
-    const int64_t deadline_ms = began_ms + std::min(options_.time_limit_ms, INT64_MAX - began_ms);
+    const int64_t start_ms = cluster_.environment().uptime_ms();
+    const int64_t deadline_ms = start_ms + std::min(options_.time_limit_ms, INT64_MAX - start_ms);
     // Initialize before reading the offsets: this fences any concurrent resend and completes its transaction.
     MOLDAU_CO_CHECK(co_await producer_.init());
     DeadLetterReader reader(cluster_, topic_, for_whole_records({}, options_.field_max_bytes));
     MOLDAU_CO_CHECK(co_await reader.begin(false));
     while (true) {
-      MOLDAU_CO_TRY(auto letters, co_await reader.read(deadline_ms));
-      if (letters.empty()) {
+      MOLDAU_CO_TRY(auto dead_letters, co_await reader.read(deadline_ms));
+      if (dead_letters.empty()) {
         MOLDAU_CO_CHECK(co_await commit());
         committed_.has_more = reader.unread() > 0;
         co_return client_result<>{};
       }
-      for (DeadLetter& letter : letters) {
-        const bool is_late = cluster_.environment().uptime_ms() >= deadline_ms;
-        if (is_late || open_letters_ == letters_per_transaction) MOLDAU_CO_CHECK(co_await commit());
-        committed_.has_more = is_late;
-        if (is_late) co_return client_result<>{};
-        MOLDAU_CO_CHECK(co_await send_back(letter));
+      for (DeadLetter& dead_letter : dead_letters) {
+        const bool is_past_deadline = cluster_.environment().uptime_ms() >= deadline_ms;
+        if (is_past_deadline || uncommitted_count_ == records_per_transaction) MOLDAU_CO_CHECK(co_await commit());
+        committed_.has_more = is_past_deadline;
+        if (is_past_deadline) co_return client_result<>{};
+        MOLDAU_CO_CHECK(co_await resend_one(dead_letter));
       }
     }
   }
 
-  task<client_result<>> send_back(DeadLetter& letter) {
-    if (!topics_.contains(letter.source.topic)) {
+  task<client_result<>> resend_one(DeadLetter& dead_letter) {
+    if (!topics_.contains(dead_letter.source.topic)) {
       // Commit first, so that an authorization failure on this topic cannot abort the records sent to other topics.
       MOLDAU_CO_CHECK(co_await commit());
-      MOLDAU_CO_TRY(topics_[letter.source.topic], co_await look_up_topic(cluster_, letter.source.topic));
+      MOLDAU_CO_TRY(topics_[dead_letter.source.topic], co_await look_up_topic(cluster_, dead_letter.source.topic));
     }
-    const ReturnTopic& topic = topics_[letter.source.topic];
-    if (topic.metadata == nullptr || std::cmp_greater_equal(letter.source.partition, topic.metadata->partitions.size()))
-      co_return co_await refuse(letter, "that partition does not exist");
-    if (topic.metadata->is_internal) co_return co_await refuse(letter, "that topic is internal");
+    const ResendTarget& topic = topics_[dead_letter.source.topic];
+    if (topic.metadata == nullptr ||
+        std::cmp_greater_equal(dead_letter.source.partition, topic.metadata->partitions.size()))
+      co_return co_await handle_undeliverable(dead_letter, "that partition does not exist");
+    if (topic.metadata->is_internal) co_return co_await handle_undeliverable(dead_letter, "that topic is internal");
 
     std::optional<OutgoingRecord> record;
-    if (letter.has_copy()) {
-      record = std::move(letter.record);
-    } else if (letter.source_topic_id.empty() || letter.source_topic_id == topic.metadata->id.to_string()) {
-      MOLDAU_CO_TRY(record, co_await find_record(cluster_, letter, options_.field_max_bytes));
+    if (dead_letter.has_copy()) {
+      record = std::move(dead_letter.record);
+    } else if (dead_letter.source_topic_id.empty() || dead_letter.source_topic_id == topic.metadata->id.to_string()) {
+      MOLDAU_CO_TRY(record, co_await find_record(cluster_, dead_letter, options_.field_max_bytes));
     }
     if (!record) {
-      ++counted_.deleted;
-      skip(letter, "the dead letter has no copy, and the source record has been deleted or has expired");
+      ++totals_.deleted;
+      skip(dead_letter, "the dead letter has no copy, and the source record has been deleted or has expired");
       co_return client_result<>{};
     }
     const int64_t bytes = batch_bytes_of(*record);
     if (bytes > topic.max_message_bytes)
-      co_return co_await refuse(
-          letter, fmt::format("its size is {} bytes, but max.message.bytes is {}", bytes, topic.max_message_bytes));
+      co_return co_await handle_undeliverable(
+          dead_letter,
+          fmt::format("its size is {} bytes, but max.message.bytes is {}", bytes, topic.max_message_bytes));
     // Flush so that the producer cannot build a batch larger than max.message.bytes.
     if (unflushed_bytes_ + bytes > topic.max_message_bytes && producer_.is_open()) {
       MOLDAU_CO_CHECK(co_await producer_.flush());
       unflushed_bytes_ = 0;
     }
     unflushed_bytes_ += bytes;
-    ++counted_.records;
-    note_as_sent(letter);
+    ++totals_.records;
+    mark_resent(dead_letter);
     co_return co_await producer_.send(*std::move(record));
   }
 
-  static std::string failure_text(const DeadLetter& letter, std::string_view why) {
-    return fmt::format("cannot resend dead letter {}@{} to {}-{}: {}", letter.topic.partition, letter.offset,
-                       letter.source.topic, letter.source.partition, why);
+  static std::string failure_text(const DeadLetter& dead_letter, std::string_view reason) {
+    return fmt::format("cannot resend dead letter {}@{} to {}-{}: {}", dead_letter.topic.partition, dead_letter.offset,
+                       dead_letter.source.topic, dead_letter.source.partition, reason);
   }
 
-  void skip(const DeadLetter& letter, std::string_view why) {
-    if (options_.on_skipped) options_.on_skipped(failure_text(letter, why));
-    note_as_sent(letter);
+  void skip(const DeadLetter& dead_letter, std::string_view reason) {
+    if (options_.on_skipped) options_.on_skipped(failure_text(dead_letter, reason));
+    mark_resent(dead_letter);
   }
 
   // The cause may be fixable, so the dead letter stays pending unless the user chose to skip it.
-  task<client_result<>> refuse(const DeadLetter& letter, std::string why) {
-    if (options_.skips_undeliverable) {
-      ++counted_.undeliverable;
-      skip(letter, why);
+  task<client_result<>> handle_undeliverable(const DeadLetter& dead_letter, std::string reason) {
+    if (options_.skip_undeliverable) {
+      ++totals_.undeliverable;
+      skip(dead_letter, reason);
       co_return client_result<>{};
     }
     MOLDAU_CO_CHECK(co_await commit());
     co_return fail(Error{
         .kind = Error::Kind::invalid,
-        .message = failure_text(letter, why),
+        .message = failure_text(dead_letter, reason),
         .advice = fmt::format("Fix the cause, or skip it: moldau dead-letter resend {} --skip-undeliverable", topic_)});
   }
 
-  void note_as_sent(const DeadLetter& letter) {
+  void mark_resent(const DeadLetter& dead_letter) {
     if (!producer_.is_open()) producer_.begin();
-    ++open_letters_;
-    next_offsets_[letter.topic] = letter.offset + 1;
+    ++uncommitted_count_;
+    next_offsets_[dead_letter.topic] = dead_letter.offset + 1;
   }
 
   task<client_result<>> commit() {
@@ -208,8 +210,8 @@ class Resender {
       offsets.push_back({.partition = partition, .offset = offset});
     MOLDAU_CO_CHECK(co_await producer_.commit_offsets(std::string(client::resending_group), std::move(offsets)));
     MOLDAU_CO_CHECK(co_await producer_.commit());
-    committed_ = counted_;
-    open_letters_ = unflushed_bytes_ = 0;
+    committed_ = totals_;
+    uncommitted_count_ = unflushed_bytes_ = 0;
     co_return client_result<>{};
   }
 
@@ -217,18 +219,18 @@ class Resender {
   const std::string topic_;
   const ResendOptions options_;
   client::TransactionalProducer producer_;
-  std::map<std::string, ReturnTopic> topics_;
-  Resent committed_;
-  Resent counted_;  // includes the open transaction
+  std::map<std::string, ResendTarget> topics_;
+  ResendResult committed_;
+  ResendResult totals_;  // includes the open transaction
   // State of the open transaction:
   std::map<client::TopicPartition, int64_t> next_offsets_;
-  int64_t open_letters_ = 0;
+  int64_t uncommitted_count_ = 0;
   int64_t unflushed_bytes_ = 0;
 };
 
 }  // namespace
 
-task<Resent> resend_dead_letters(client::Cluster& cluster, std::string topic, ResendOptions options) {
+task<ResendResult> resend_dead_letters(client::Cluster& cluster, std::string topic, ResendOptions options) {
   Resender resender(cluster, std::move(topic), std::move(options));
   co_return co_await resender.run();
 }

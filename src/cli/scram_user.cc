@@ -41,17 +41,17 @@ std::string take(Parts& parts, std::string_view key) {
 }  // namespace
 
 result<metadata::MetadataRecord, std::string> parse_scram_user(const std::string& text) {
-  const auto refuse = [](std::string_view why) {
-    return fail(fmt::format("--add-scram: {}: expected 'SCRAM-SHA-512=[name=alice,password=SECRET]'", why));
+  const auto reject = [](std::string_view reason) {
+    return fail(fmt::format("--add-scram: {}: expected 'SCRAM-SHA-512=[name=alice,password=SECRET]'", reason));
   };
   const size_t equals = text.find('=');
   const auto mechanism = sasl::find_scram_mechanism(std::string_view(text).substr(0, equals));
-  if (!mechanism) return refuse("the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
+  if (!mechanism) return reject("the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
   const std::string_view list = std::string_view(text).substr(equals + 1);
   if (!list.starts_with('[') || !list.ends_with(']'))
-    return refuse("the credentials must be enclosed in square brackets");
+    return reject("the credentials must be enclosed in square brackets");
   auto parts = split_parts(list.substr(1, list.size() - 2));
-  if (!parts) return refuse("each part must have the form KEY=VALUE");
+  if (!parts) return reject("each part must have the form KEY=VALUE");
 
   protocol::UserScramCredentialRecord record;
   record.name = take(*parts, "name");
@@ -60,22 +60,22 @@ result<metadata::MetadataRecord, std::string> parse_scram_user(const std::string
   const std::string salt_text = take(*parts, "salt");
   const std::string password = take(*parts, "password");
   const std::string salted_text = take(*parts, "saltedpassword");
-  if (!parts->empty()) return refuse("only name, password, salt, saltedpassword and iterations are allowed");
-  if (record.name.empty()) return refuse("the name is missing");
+  if (!parts->empty()) return reject("only name, password, salt, saltedpassword and iterations are allowed");
+  if (record.name.empty()) return reject("the name is missing");
   const auto count = iterations.empty()
                          ? std::optional<int64_t>(sasl::min_scram_iterations)
                          : metadata::parse_integer(iterations, sasl::min_scram_iterations, sasl::max_scram_iterations);
   if (!count)
-    return refuse(
+    return reject(
         fmt::format("iterations must be from {} to {}", sasl::min_scram_iterations, sasl::max_scram_iterations));
   const auto salt = salt_text.empty() ? std::optional(sasl::scram_salt()) : from_base64(salt_text);
-  if (!salt) return refuse("salt must be base64-encoded");
+  if (!salt) return reject("salt must be base64-encoded");
   if (password.empty() && (salted_text.empty() || salt_text.empty()))
-    return refuse("the password is missing (or specify both salt and saltedpassword)");
+    return reject("the password is missing (or specify both salt and saltedpassword)");
   const auto salted = password.empty()
                           ? from_base64(salted_text)
                           : std::optional(sasl::salt_password(*mechanism, password, *salt, static_cast<int>(*count)));
-  if (!salted) return refuse("saltedpassword must be base64-encoded");
+  if (!salted) return reject("saltedpassword must be base64-encoded");
   sasl::ScramKeys keys = sasl::scram_keys(*mechanism, *salted, *salt, static_cast<int32_t>(*count));
   record.salt = std::move(keys.salt);
   record.stored_key = std::move(keys.stored_key);

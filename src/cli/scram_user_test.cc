@@ -24,9 +24,9 @@ TEST(ParseScramUser, accepts_a_password_or_a_salted_password) {
   EXPECT_EQ(user.mechanism, 1);
   EXPECT_EQ(user.iterations, 8192);
   const Bytes salted = sasl::salt_password(sasl::ScramMechanism::sha256, "se=cret", to_bytes("abc"), 8192);
-  const auto again =
+  const auto from_salted =
       user_of("SCRAM-SHA-256=[name=alice,iterations=8192,salt=YWJj,saltedpassword=" + to_base64(salted) + "]");
-  EXPECT_EQ(user, again);
+  EXPECT_EQ(user, from_salted);
   EXPECT_EQ(user_of("SCRAM-SHA-512=[name=bob,password=x]").iterations, 4096);
 }
 

@@ -18,13 +18,14 @@ using client::TopicPartition;
 
 namespace {
 
-task<client_result<std::vector<OffsetMove>>> partitions_to_move(client::Cluster& cluster, const std::string& group,
-                                                                std::vector<PartitionList> lists) {
-  const auto described = co_await client::describe_group(cluster, group);
-  MOLDAU_CO_TRY(const auto committed, co_await client::offsets_of(cluster, group, described ? described->type : ""));
+task<client_result<std::vector<OffsetChange>>> partitions_to_move(client::Cluster& cluster, const std::string& group,
+                                                                  std::vector<PartitionList> lists) {
+  const auto description = co_await client::describe_group(cluster, group);
+  MOLDAU_CO_TRY(const auto committed,
+                co_await client::offsets_of(cluster, group, description ? description->type : ""));
   std::map<TopicPartition, int64_t> before;
   for (const auto& offset : committed) before[offset.partition] = offset.offset;
-  std::vector<OffsetMove> moves;
+  std::vector<OffsetChange> moves;
   if (lists.empty()) {
     for (const auto& [partition, offset] : before) moves.push_back({partition, offset});
     if (moves.empty()) {
@@ -41,8 +42,8 @@ task<client_result<std::vector<OffsetMove>>> partitions_to_move(client::Cluster&
     }
     for (const int32_t index : list.partitions) {
       const TopicPartition partition{list.topic, index};
-      const auto at = before.find(partition);
-      moves.push_back({partition, at == before.end() ? -1 : at->second});
+      const auto it = before.find(partition);
+      moves.push_back({partition, it == before.end() ? -1 : it->second});
       // A list may name a million partitions that do not exist. One is enough for the error.
       if (std::cmp_greater_equal(index, topic->partitions.size())) break;
     }
@@ -50,9 +51,9 @@ task<client_result<std::vector<OffsetMove>>> partitions_to_move(client::Cluster&
   co_return moves;
 }
 
-task<client_result<>> find_targets(client::Cluster& cluster, SeekTarget target, std::vector<OffsetMove>& moves) {
+task<client_result<>> find_targets(client::Cluster& cluster, SeekTarget target, std::vector<OffsetChange>& moves) {
   std::vector<client::OffsetQuery> queries;
-  for (const OffsetMove& move : moves) {
+  for (const OffsetChange& move : moves) {
     queries.push_back({move.partition, client::earliest_offset});
     queries.push_back({move.partition, client::latest_offset});
     if (target.kind == SeekTarget::Kind::time) queries.push_back({move.partition, target.number});
@@ -65,7 +66,7 @@ task<client_result<>> find_targets(client::Cluster& cluster, SeekTarget target, 
     }
     const int64_t start = found[step * i].offset;
     const int64_t end = found[step * i + 1].offset;
-    OffsetMove& move = moves[i];
+    OffsetChange& move = moves[i];
     switch (target.kind) {
       case SeekTarget::Kind::earliest:
         move.after = start;
@@ -91,8 +92,8 @@ task<client_result<>> find_targets(client::Cluster& cluster, SeekTarget target, 
 
 }  // namespace
 
-task<client_result<std::vector<OffsetMove>>> plan_seek(client::Cluster& cluster, std::string group, SeekTarget target,
-                                                       std::vector<PartitionList> lists) {
+task<client_result<std::vector<OffsetChange>>> plan_seek(client::Cluster& cluster, std::string group, SeekTarget target,
+                                                         std::vector<PartitionList> lists) {
   if (target.kind == SeekTarget::Kind::time && target.number < 0)
     target.number = std::max<int64_t>(0, cluster.environment().wall_clock_ms() + target.number);
   MOLDAU_CO_TRY(auto moves, co_await partitions_to_move(cluster, group, std::move(lists)));
@@ -100,11 +101,11 @@ task<client_result<std::vector<OffsetMove>>> plan_seek(client::Cluster& cluster,
   co_return moves;
 }
 
-task<client_result<>> seek_group(client::Cluster& cluster, std::string group, const std::vector<OffsetMove>& moves) {
+task<client_result<>> seek_group(client::Cluster& cluster, std::string group, const std::vector<OffsetChange>& moves) {
   // The coordinator rejects these commits while the group has members. Checking first gives a clearer error.
-  const auto described = co_await client::describe_group(cluster, group);
-  if (described && !described->members.empty()) {
-    const size_t members = described->members.size();
+  const auto description = co_await client::describe_group(cluster, group);
+  if (description && !description->members.empty()) {
+    const size_t members = description->members.size();
     co_return fail(
         Error{.kind = Error::Kind::server,
               .code = protocol::ErrorCode::non_empty_group,
@@ -114,15 +115,15 @@ task<client_result<>> seek_group(client::Cluster& cluster, std::string group, co
                         "crashed. --dry-run works in the meantime"});
   }
   std::vector<client::CommittedOffset> offsets;
-  for (const OffsetMove& move : moves) offsets.push_back({.partition = move.partition, .offset = move.after});
-  if (described && described->type == client::share_group_type)
+  for (const OffsetChange& move : moves) offsets.push_back({.partition = move.partition, .offset = move.after});
+  if (description && description->type == client::share_group_type)
     co_return co_await client::set_share_group_offsets(cluster, group, std::move(offsets));
   co_return co_await client::commit_offsets(cluster, group, std::move(offsets));
 }
 
-boost::json::array moves_json(const std::vector<OffsetMove>& moves) {
+boost::json::array moves_json(const std::vector<OffsetChange>& moves) {
   boost::json::array list;
-  for (const OffsetMove& move : moves) {
+  for (const OffsetChange& move : moves) {
     list.push_back(boost::json::object{{"topic", move.partition.topic},
                                        {"partition", move.partition.partition},
                                        {"before", move.before < 0 ? boost::json::value(nullptr) : move.before},

@@ -15,7 +15,7 @@ struct SeekTarget {
   int64_t number = 0;  // an offset, a Unix time in ms (negative: relative to now), or a number of records
 };
 
-struct OffsetMove {
+struct OffsetChange {
   client::TopicPartition partition;
   int64_t before = -1;  // -1: none
   int64_t after = -1;
@@ -23,14 +23,12 @@ struct OffsetMove {
 
 // Plans the reset for the partitions in `lists` or, if it is empty, for all partitions with a committed offset. New
 // offsets are clamped to each partition's earliest and latest offsets.
-[[nodiscard]] client::task<client::client_result<std::vector<OffsetMove>>> plan_seek(client::Cluster& cluster,
-                                                                                     std::string group,
-                                                                                     SeekTarget target,
-                                                                                     std::vector<PartitionList> lists);
+[[nodiscard]] client::task<client::client_result<std::vector<OffsetChange>>> plan_seek(
+    client::Cluster& cluster, std::string group, SeekTarget target, std::vector<PartitionList> lists);
 // Commits the new offsets. Fails with NON_EMPTY_GROUP if the group has members.
 [[nodiscard]] client::task<client::client_result<>> seek_group(client::Cluster& cluster, std::string group,
-                                                               const std::vector<OffsetMove>& moves);
+                                                               const std::vector<OffsetChange>& moves);
 
-[[nodiscard]] boost::json::array moves_json(const std::vector<OffsetMove>& moves);
+[[nodiscard]] boost::json::array moves_json(const std::vector<OffsetChange>& moves);
 
 }  // namespace moldau::cli

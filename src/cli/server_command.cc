@@ -20,7 +20,7 @@ namespace moldau::cli {
 
 namespace {
 
-constexpr const char* secure_folder = "moldau-secure";
+constexpr const char* default_secure_directory = "moldau-secure";
 
 struct Arguments {
   ConfigSource config;
@@ -44,9 +44,9 @@ void make_absolute(std::string& path) {
 }
 
 // Logs the client connection details for a node set up by --secure.
-void tell_clients(const SecureNode& node, const metadata::ListenerEndpoint& address) {
+void log_client_instructions(const SecureNode& node, const metadata::ListenerEndpoint& address) {
   log_info("clients connect to {}:{} (SASL_SSL, SCRAM-SHA-512)", address.host, address.port);
-  log_info("clients must trust the CA certificate {}", node.authority);
+  log_info("clients must trust the CA certificate {}", node.ca_certificate);
   log_info("the initial user is {}; the password and all other client settings are in {}", node.user,
            node.client_properties);
   log_info("try it: moldau --command-config {} topic list", node.client_properties);
@@ -54,7 +54,7 @@ void tell_clients(const SecureNode& node, const metadata::ListenerEndpoint& addr
 
 // Whether a PLAINTEXT listener is reachable from other machines, which is likely a mistake without a configuration
 // file.
-bool serves_strangers(const metadata::NetworkConfig& network) {
+bool exposes_plaintext_listener(const metadata::NetworkConfig& network) {
   return std::ranges::any_of(network.listeners, [](const metadata::ListenerEndpoint& listener) {
     return !is_local_host(listener.host) && listener.protocol == metadata::SecurityProtocol::plaintext;
   });
@@ -63,8 +63,8 @@ bool serves_strangers(const metadata::NetworkConfig& network) {
 int run(Arguments& arguments) {
   std::optional<SecureNode> secure;
   if (arguments.is_secure) {
-    auto prepared = prepare_secure_node(arguments.config.file.empty() ? secure_folder : arguments.config.file,
-                                        arguments.config.overrides);
+    auto prepared = prepare_secure_node(
+        arguments.config.file.empty() ? default_secure_directory : arguments.config.file, arguments.config.overrides);
     if (!prepared) {
       fmt::print(stderr, "moldau: {}\n", prepared.error());
       return 1;
@@ -75,7 +75,7 @@ int run(Arguments& arguments) {
   if (arguments.shards > 0) arguments.config.overrides.push_back("moldau.shards=" + std::to_string(arguments.shards));
   auto config = load_config(arguments.config);
   if (!config) return 2;
-  if (arguments.config.file.empty() && serves_strangers(config->node.network)) {
+  if (arguments.config.file.empty() && exposes_plaintext_listener(config->node.network)) {
     fmt::print(stderr,
                "moldau: without a configuration file, a node accepts only local connections: add --secure to accept "
                "remote clients with TLS and SCRAM, or configure listeners in a file\n");
@@ -84,19 +84,19 @@ int run(Arguments& arguments) {
   // DescribeLogDirs and AlterReplicaLogDirs name a directory by its absolute path, as in Kafka.
   for (std::string& path : config->node.logs.log_dirs) make_absolute(path);
   make_absolute(config->node.logs.metadata_log_dir);
-  for (const std::string& note : config->notes) log_warning("{}", note);
+  for (const std::string& note : config->warnings) log_warning("{}", note);
   raise_open_file_limit();
   server::RunOptions options;
-  options.on_starting = [given = *config](server::Node& node) -> std::shared_ptr<void> {
-    auto http = given.node.own.http_port ? start_http(node, given) : nullptr;
+  options.on_starting = [loaded_config = *config](server::Node& node) -> std::shared_ptr<void> {
+    auto http = loaded_config.node.extensions.http_port ? start_http(node, loaded_config) : nullptr;
     return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(http, feed_watchdog(node));
   };
   options.on_ready = [secure](server::Node& node) {
     const auto listeners = node.listeners();
     for (const runtime::Address& address : listeners->addresses) log_info("listening on {}", address.to_string());
     log_info("cluster {}, node {}: ready", node.broker().cluster_id, node.broker().config.node_id);
-    if (secure) tell_clients(*secure, node.broker().advertised_listeners.front());
-    tell_service_manager("READY=1\nSTATUS=serving clients");
+    if (secure) log_client_instructions(*secure, node.broker().advertised_listeners.front());
+    notify_service_manager("READY=1\nSTATUS=serving clients");
     // For tools that wait for another broker's startup log line; see packaging/container/launch.
     if (const char* message = std::getenv("MOLDAU_READY_MESSAGE")) log_info("{}", message);
   };
@@ -121,7 +121,7 @@ void add_server(Command app) {
   command.add_flag("--strict", arguments->config.strict, "Refuse to start if the configuration has unknown keys");
   command.add_option("--shards", arguments->shards, "Number of threads that serve clients (default: one per core)")
       .between(1, 256);
-  command.runs([arguments] { return static_cast<ExitCode>(run(*arguments)); });
+  command.set_handler([arguments] { return static_cast<ExitCode>(run(*arguments)); });
 }
 
 }  // namespace moldau::cli

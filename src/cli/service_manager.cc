@@ -15,10 +15,10 @@
 
 namespace moldau::cli {
 
-void tell_service_manager(std::string_view state) {
-  const char* given = std::getenv("NOTIFY_SOCKET");
+void notify_service_manager(std::string_view state) {
+  const char* socket_name = std::getenv("NOTIFY_SOCKET");
   sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
-  const std::string_view path = given == nullptr ? "" : given;
+  const std::string_view path = socket_name == nullptr ? "" : socket_name;
   if (path.empty() || path.size() >= sizeof address.sun_path) return;
   std::memcpy(address.sun_path, path.data(), path.size());
   if (path.front() == '@') address.sun_path[0] = '\0';  // abstract socket namespace
@@ -32,19 +32,19 @@ void tell_service_manager(std::string_view state) {
 std::shared_ptr<void> feed_watchdog(server::Node& node) {
   const char* limit_us = std::getenv("WATCHDOG_USEC");
   if (limit_us == nullptr) return nullptr;
-  const auto pause = std::chrono::microseconds(std::strtoll(limit_us, nullptr, 10)) / 3;
-  if (pause.count() <= 0) return nullptr;
-  return std::make_shared<std::jthread>([&node, pause](const std::stop_token& stop) {
+  const auto interval = std::chrono::microseconds(std::strtoll(limit_us, nullptr, 10)) / 3;
+  if (interval.count() <= 0) return nullptr;
+  return std::make_shared<std::jthread>([&node, interval](const std::stop_token& stop) {
     std::mutex mutex;
     std::condition_variable_any never;
     std::unique_lock lock(mutex);
     while (!stop.stop_requested()) {
       // The unit has separate timeouts for startup and shutdown.
       if (node.is_ready())
-        node.visit_shards([] { tell_service_manager("WATCHDOG=1"); });
+        node.visit_shards([] { notify_service_manager("WATCHDOG=1"); });
       else
-        tell_service_manager("WATCHDOG=1\nSTATUS=" + node.obstacle());
-      never.wait_for(lock, stop, pause, [] { return false; });
+        notify_service_manager("WATCHDOG=1\nSTATUS=" + node.not_ready_reason());
+      never.wait_for(lock, stop, interval, [] { return false; });
     }
   });
 }

@@ -10,7 +10,7 @@
 namespace moldau::cli {
 
 // `state` is an sd_notify(3) assignment, such as "READY=1".
-void tell_service_manager(std::string_view state);
+void notify_service_manager(std::string_view state);
 
 // Sends watchdog keep-alives three times per WatchdogSec=, each only after every shard has responded. While the node is
 // not ready, also reports the reason as its status. Stops when the returned pointer is released, which must happen

@@ -21,19 +21,19 @@ client::client_result<ClusterOptions> cluster_options(const Context& context) {
   std::string_view rest = context.bootstrap;
   while (!rest.empty()) {
     const size_t comma = rest.find(',');
-    const std::string_view one = rest.substr(0, comma);
+    const std::string_view address = rest.substr(0, comma);
     rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
-    if (one.empty()) continue;
-    const auto parsed = parse_host_port(one);
-    if (const size_t scheme = one.find("://"); scheme != std::string_view::npos) {
-      return fail(
-          Error{.kind = Error::Kind::invalid,
-                .message = fmt::format("invalid broker address '{}': remove {}", one, one.substr(0, scheme + 3)),
-                .advice = fmt::format("Use --bootstrap-server {}", one.substr(scheme + 3))});
+    if (address.empty()) continue;
+    const auto parsed = parse_host_port(address);
+    if (const size_t scheme = address.find("://"); scheme != std::string_view::npos) {
+      return fail(Error{
+          .kind = Error::Kind::invalid,
+          .message = fmt::format("invalid broker address '{}': remove {}", address, address.substr(0, scheme + 3)),
+          .advice = fmt::format("Use --bootstrap-server {}", address.substr(scheme + 3))});
     }
     if (!parsed) {
       return fail(Error{.kind = Error::Kind::invalid,
-                        .message = fmt::format("invalid broker address '{}'", one),
+                        .message = fmt::format("invalid broker address '{}'", address),
                         .advice = "Use --bootstrap-server host:port; separate multiple brokers with commas"});
     }
     options.bootstrap.push_back({parsed->host, parsed->port});
@@ -49,7 +49,7 @@ client::client_result<ClusterOptions> cluster_options(const Context& context) {
   options.connection.client_id = context.client_id;
   options.connection.request_timeout_ms = *timeout_ms;
   options.connection.connect_timeout_ms = std::min<int64_t>(*timeout_ms, 10'000);
-  options.connection.examines_refusals = true;
+  options.connection.probe_security_protocol = true;
   options.retry_timeout_ms = *timeout_ms;
   return options;
 }
@@ -59,7 +59,7 @@ client::client_result<ClientProperties> client_properties(const Context& context
   return ClientProperties::read(context.command_config);
 }
 
-void take_bootstrap_of_file(Context& context) {
+void load_bootstrap_from_config(Context& context) {
   const auto properties = client_properties(context);  // errors are reported when the command runs
   if (!properties) return;
   if (const std::string* servers = properties->find("bootstrap.servers")) context.bootstrap = *servers;
@@ -81,16 +81,16 @@ task<void> work_and_close(const Context& context, runtime::Environment& environm
   co_await cluster.close();
 }
 
-ExitCode run(const Context& context, const StoppableWork& work, bool takes_signals) {
+ExitCode run(const Context& context, const StoppableWork& work, bool handles_signals) {
   const auto options = cluster_options(context);
   if (!options) return fail_with(context, options.error());
   const auto properties = client_properties(context);
   if (!properties) return fail_with(context, properties.error());
-  for (const std::string& fault : properties->faults()) warn(context, fault);
+  for (const std::string& warning : properties->warnings()) warn(context, warning);
   set_log_level(LogLevel::error);  // lower levels are of interest only when running a node
   StopRequest stop;
   runtime::RealOptions real;
-  if (takes_signals) {
+  if (handles_signals) {
     real.on_signal = [&stop](int) {
       if (stop.is_requested) ::_exit(static_cast<int>(ExitCode::interrupted));
       stop.is_requested = true;

@@ -25,7 +25,7 @@ struct StopRequest {
 // Reads the --command-config file.
 [[nodiscard]] client::client_result<ClientProperties> client_properties(const Context& context);
 // Sets `context.bootstrap` from bootstrap.servers in that file, if present.
-void take_bootstrap_of_file(Context& context);
+void load_bootstrap_from_config(Context& context);
 
 using ClusterWork = std::function<task<ExitCode>(client::Cluster&)>;
 // Runs `work`, then closes the connections. SIGINT kills the process, as it does by default.

@@ -13,8 +13,8 @@ std::optional<std::vector<client::ConfigChange>> config_changes(const Context& c
   for (const std::string& setting : set) {
     auto parsed = parse_key_value(setting);
     if (!parsed) {
-      complain(context, fmt::format("invalid setting '{}'", setting),
-               "Use --set key=value, such as --set retention.ms=60000");
+      print_error(context, fmt::format("invalid setting '{}'", setting),
+                  "Use --set key=value, such as --set retention.ms=60000");
       return std::nullopt;
     }
     changes.push_back({std::move(parsed->first), std::move(parsed->second)});

@@ -17,9 +17,9 @@ namespace {
 using Levels = std::map<std::string, int16_t, std::less<>>;
 using Voters = std::vector<raft::Voter>;
 
-result<Levels, std::string> parse_features(const std::vector<std::string>& texts) {
+result<Levels, std::string> parse_features(const std::vector<std::string>& args) {
   Levels levels;
-  for (const std::string& text : texts) {
+  for (const std::string& text : args) {
     const size_t equals = std::min(text.find('='), text.size());
     const char* const end = text.data() + text.size();
     int16_t level = -1;
@@ -47,12 +47,12 @@ result<Voters, std::string> parse_voters(const std::string& list, const std::str
 }
 
 bool has_static_quorum(const metadata::LoadedConfig& config) {
-  return !metadata::node_list(config.given, "controller.quorum.voters").empty();
+  return !metadata::node_list(config.static_config, "controller.quorum.voters").empty();
 }
 
 // The initial voter set, following Kafka's rules (KIP-853). Null means that this node is the only voter.
-result<std::optional<Voters>, std::string> first_voters(const StorageOptions& options,
-                                                        const metadata::LoadedConfig& config) {
+result<std::optional<Voters>, std::string> initial_voters(const StorageOptions& options,
+                                                          const metadata::LoadedConfig& config) {
   const bool lists_controllers = !options.initial_controllers.empty();
   if (options.is_standalone + options.has_no_initial_controllers + lists_controllers > 1)
     return fail(std::string("specify only one of --standalone, --initial-controllers and --no-initial-controllers"));
@@ -85,9 +85,9 @@ result<replicas::StorageFormat, std::string> storage_format_of(const StorageOpti
         "--cluster-id is empty: specify the cluster id, or generate one with 'moldau storage random-uuid'"));
   metadata::NewClusterFeatures features;
   if (!options.release.empty()) features.release = options.release;
-  MOLDAU_TRY(features.chosen, parse_features(options.features));
+  MOLDAU_TRY(features.overrides, parse_features(options.features));
   features.has_dynamic_quorum = !has_static_quorum(config);
-  MOLDAU_TRY(const metadata::FeatureLevels levels, metadata::levels_of_new_cluster(features));
+  MOLDAU_TRY(const metadata::FeatureLevels levels, metadata::bootstrap_feature_levels(features));
   replicas::StorageFormat format;
   format.cluster_id = options.cluster_id;
   format.bootstrap = metadata::bootstrap_records(levels);
@@ -95,7 +95,7 @@ result<replicas::StorageFormat, std::string> storage_format_of(const StorageOpti
     MOLDAU_TRY(metadata::MetadataRecord user, parse_scram_user(text));
     format.bootstrap.push_back(std::move(user));
   }
-  MOLDAU_TRY(format.voters, first_voters(options, config));
+  MOLDAU_TRY(format.voters, initial_voters(options, config));
   format.kraft_version = features.has_dynamic_quorum ? 1 : 0;
   return format;
 }

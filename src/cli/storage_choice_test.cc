@@ -16,13 +16,13 @@ constexpr const char* directory_two = "MvDxzVmcRsaTz33bUuRU6A";
 metadata::LoadedConfig config_of(bool is_controller, const std::string& static_voters = "") {
   metadata::LoadedConfig config;
   config.node.is_controller = is_controller;
-  config.given["controller.quorum.voters"] = static_voters;
+  config.static_config["controller.quorum.voters"] = static_voters;
   config.node.quorum.controller_listener_names = {"CONTROLLER"};
   return config;
 }
 
 const metadata::LoadedConfig combined_node = config_of(true);
-const metadata::LoadedConfig only_broker = config_of(false);
+const metadata::LoadedConfig broker_only = config_of(false);
 const metadata::LoadedConfig static_quorum = config_of(true, "1@a:9093");
 
 std::string error_of(const StorageOptions& options, const metadata::LoadedConfig& config = combined_node) {
@@ -49,7 +49,7 @@ TEST(StorageOptions, initial_controllers_become_voters_on_the_controller_listene
 
 TEST(StorageOptions, joining_node_has_no_initial_voters) {
   const std::vector<raft::Voter> none;
-  EXPECT_EQ(storage_format_of({.cluster_id = "c"}, only_broker)->voters, none);
+  EXPECT_EQ(storage_format_of({.cluster_id = "c"}, broker_only)->voters, none);
   EXPECT_EQ(storage_format_of({.cluster_id = "c", .has_no_initial_controllers = true}, combined_node)->voters, none);
   EXPECT_EQ(storage_format_of({.cluster_id = "c"}, static_quorum)->voters, none);
 }
@@ -66,10 +66,10 @@ TEST(StorageOptions, release_and_feature_overrides_determine_the_bootstrap_recor
 }
 
 TEST(StorageOptions, dedicated_controller_starts_with_the_release_features) {
-  metadata::LoadedConfig separate = config_of(true);
-  separate.node.is_broker = false;
-  separate.node.network.controller_listeners = {{"CONTROLLER", "", 9093}};
-  const auto format = storage_format_of({.cluster_id = "c", .release = "", .is_standalone = true}, separate);
+  metadata::LoadedConfig dedicated = config_of(true);
+  dedicated.node.is_broker = false;
+  dedicated.node.network.controller_listeners = {{"CONTROLLER", "", 9093}};
+  const auto format = storage_format_of({.cluster_id = "c", .release = "", .is_standalone = true}, dedicated);
   EXPECT_TRUE(metadata::finalized_by(format->bootstrap).contains("streams.version"));
 }
 
@@ -78,7 +78,7 @@ TEST(StorageOptions, invalid_options_get_actionable_errors) {
   EXPECT_THAT(error_of({.cluster_id = "c"}), HasSubstr("add --standalone"));
   EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true, .has_no_initial_controllers = true}),
               HasSubstr("only one of"));
-  EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true}, only_broker), HasSubstr("omit the option"));
+  EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true}, broker_only), HasSubstr("omit the option"));
   EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true}, static_quorum),
               HasSubstr("controller.quorum.voters"));
   EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true, .scram_users = {"SCRAM-SHA-256=[name=a]"}}),

@@ -23,37 +23,37 @@ using runtime::task;
 struct FormatArguments {
   ConfigSource config;
   StorageOptions storage;
-  bool ignores_formatted = false;
+  bool ignore_formatted = false;
 };
 
-using Formatted = result<std::vector<std::string>, std::string>;  // the directories
+using FormatResult = result<std::vector<std::string>, std::string>;  // the directories
 
 // The first already formatted directory; empty if there is none.
-std::string formatted_before(const replicas::DirectorySet& directories) {
+std::string first_formatted_directory(const replicas::DirectorySet& directories) {
   const std::vector<std::string>& to_format = directories.new_directories();
-  const auto is_old = [&](const replicas::LogDir& directory) {
+  const auto is_formatted = [&](const replicas::LogDir& directory) {
     return !directory.is_offline() && std::ranges::find(to_format, directory.path()) == to_format.end();
   };
   for (const auto& directory : directories.directories())
-    if (is_old(*directory)) return directory->path();
-  return is_old(directories.metadata_directory()) ? directories.metadata_directory().path() : "";
+    if (is_formatted(*directory)) return directory->path();
+  return is_formatted(directories.metadata_directory()) ? directories.metadata_directory().path() : "";
 }
 
-task<Formatted> format_new(runtime::Environment& environment, const metadata::NodeConfig& config,
-                           const replicas::StorageFormat& format, bool ignores_formatted) {
+task<FormatResult> format_new(runtime::Environment& environment, const metadata::NodeConfig& config,
+                              const replicas::StorageFormat& format, bool ignore_formatted) {
   MOLDAU_CO_TRY(const auto directories, co_await replicas::DirectorySet::open(environment, config, format));
-  if (const std::string old = formatted_before(*directories); !old.empty() && !ignores_formatted) {
-    co_await directories->take_back();
-    co_return fail(fmt::format("{} is already formatted: add --ignore-formatted to format only the others", old));
+  if (const std::string existing = first_formatted_directory(*directories); !existing.empty() && !ignore_formatted) {
+    co_await directories->roll_back();
+    co_return fail(fmt::format("{} is already formatted: add --ignore-formatted to format only the others", existing));
   }
   std::vector<std::string> formatted = directories->new_directories();
   MOLDAU_CO_CHECK(co_await directories->format());
   co_return formatted;
 }
 
-task<void> format_into(Formatted& formatted, runtime::Environment& environment, const metadata::NodeConfig& config,
-                       const replicas::StorageFormat& how, bool ignores_formatted) {
-  formatted = co_await format_new(environment, config, how, ignores_formatted);
+task<void> format_into(FormatResult& formatted, runtime::Environment& environment, const metadata::NodeConfig& config,
+                       const replicas::StorageFormat& storage_format, bool ignore_formatted) {
+  formatted = co_await format_new(environment, config, storage_format, ignore_formatted);
 }
 
 void report_formatted(const Context& context, const std::string& cluster_id,
@@ -70,15 +70,15 @@ void report_formatted(const Context& context, const std::string& cluster_id,
 ExitCode run_format(const Context& context, const FormatArguments& arguments) {
   const auto config = load_config(arguments.config);
   if (!config) return ExitCode::usage;
-  const auto how = storage_format_of(arguments.storage, *config);
-  if (!how) {
-    complain(context, how.error(), "");
+  const auto storage_format = storage_format_of(arguments.storage, *config);
+  if (!storage_format) {
+    print_error(context, storage_format.error(), "");
     return ExitCode::usage;
   }
   set_log_level(LogLevel::error);  // the command prints what was formatted
-  const Formatted formatted = format_storage(config->node, *how, arguments.ignores_formatted);
+  const FormatResult formatted = format_storage(config->node, *storage_format, arguments.ignore_formatted);
   if (!formatted) {
-    complain(context, formatted.error(), "");
+    print_error(context, formatted.error(), "");
     return ExitCode::failed;
   }
   report_formatted(context, arguments.storage.cluster_id, *formatted);
@@ -87,11 +87,11 @@ ExitCode run_format(const Context& context, const FormatArguments& arguments) {
 
 }  // namespace
 
-Formatted format_storage(const metadata::NodeConfig& config, const replicas::StorageFormat& format,
-                         bool ignores_formatted) {
-  Formatted formatted;
+FormatResult format_storage(const metadata::NodeConfig& config, const replicas::StorageFormat& format,
+                            bool ignore_formatted) {
+  FormatResult formatted;
   const auto environment = runtime::make_real_environment({.is_private = raft::may_hold_secrets});
-  environment->run([&] { return format_into(formatted, *environment, config, format, ignores_formatted); });
+  environment->run([&] { return format_into(formatted, *environment, config, format, ignore_formatted); });
   return formatted;
 }
 
@@ -111,11 +111,10 @@ void add_storage_format(Command storage, Context& context) {
                    "The node joins an existing cluster");
   command.add_option("-I,--initial-controllers", options.initial_controllers,
                      "The controllers of a new cluster, as ID@HOST:PORT:DIRECTORY_ID[,...]");
-  command.add_flag("-g,--ignore-formatted", arguments->ignores_formatted,
-                   "Skip directories that are already formatted");
+  command.add_flag("-g,--ignore-formatted", arguments->ignore_formatted, "Skip directories that are already formatted");
   command.add_option("-S,--add-scram", options.scram_users,
                      "Initial SCRAM credential, as 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'; may be repeated");
-  command.runs([arguments, &context] { return run_format(context, *arguments); });
+  command.set_handler([arguments, &context] { return run_format(context, *arguments); });
 }
 
 }  // namespace moldau::cli

@@ -16,40 +16,40 @@ namespace moldau::cli {
 
 namespace {
 
-raft::DirectoryFound look_into(const std::string& directory) {
-  raft::DirectoryFound found;
+raft::DirectoryContents inspect_directory(const std::string& directory) {
+  raft::DirectoryContents found;
   found.directory = directory;
   std::ifstream file(std::filesystem::path(directory) / raft::meta_properties_file_name, std::ios::binary);
   if (file) found.meta_properties = std::string(std::istreambuf_iterator<char>(file), {});
   return found;
 }
 
-std::vector<raft::DirectoryFound> directories_of(const metadata::LogDirsConfig& logs) {
+std::vector<raft::DirectoryContents> directories_of(const metadata::LogDirsConfig& logs) {
   std::vector<std::string> paths = logs.log_dirs;
   if (std::ranges::find(paths, logs.metadata_log_dir) == paths.end()) paths.push_back(logs.metadata_log_dir);
-  std::vector<raft::DirectoryFound> found;
-  for (const std::string& path : paths) found.push_back(look_into(path));
+  std::vector<raft::DirectoryContents> found;
+  for (const std::string& path : paths) found.push_back(inspect_directory(path));
   return found;
 }
 
 ExitCode info(const Context& context, const ConfigSource& source) {
   const auto config = load_config(source);
   if (!config) return ExitCode::usage;
-  const std::vector<raft::DirectoryFound> found = directories_of(config->node.logs);
+  const std::vector<raft::DirectoryContents> found = directories_of(config->node.logs);
   const int32_t node_id = config->node.node_id.value();
-  const auto state = raft::recognise_directories(found, node_id, std::nullopt);
+  const auto state = raft::classify_directories(found, node_id, std::nullopt);
   if (!state) {
-    complain(context, state.error(), "");
+    print_error(context, state.error(), "");
     return ExitCode::failed;
   }
   Table table({{"DIRECTORY"}, {"CLUSTER"}, {"DIRECTORY ID"}});
   boost::json::array json;
-  for (const raft::DirectoryFound& one : found) {
-    const auto id = state->directory_ids.find(one.directory);
+  for (const raft::DirectoryContents& entry : found) {
+    const auto id = state->directory_ids.find(entry.directory);
     const std::string id_text = id == state->directory_ids.end() ? "-" : id->second.to_string();
-    table.add({one.directory, one.meta_properties ? state->cluster_id : "not formatted", id_text});
+    table.add({entry.directory, entry.meta_properties ? state->cluster_id : "not formatted", id_text});
     json.push_back(boost::json::object{
-        {"directory", one.directory}, {"formatted", one.meta_properties.has_value()}, {"directory_id", id_text}});
+        {"directory", entry.directory}, {"formatted", entry.meta_properties.has_value()}, {"directory_id", id_text}});
   }
   if (context.is_json)
     print_json(
@@ -65,7 +65,7 @@ void add_storage_info(Command storage, Context& context) {
   auto source = std::make_shared<ConfigSource>();
   Command command = storage.add_command("info", "Show which log directories are formatted; exit code 1 if one is not");
   command.add_option("-c,--config", source->file, "Node configuration file").required();
-  command.runs([source, &context] { return info(context, *source); });
+  command.set_handler([source, &context] { return info(context, *source); });
 }
 
 }  // namespace moldau::cli

@@ -20,13 +20,13 @@ namespace {
 
 struct TakeOverOptions {
   ConfigSource source;
-  bool is_sure = false;
-  bool cancels = false;
+  bool assume_yes = false;
+  bool should_cancel = false;
 };
 
 // Whether the voter set is stored in the metadata log (kraft.version=1, KIP-853). With a static quorum, restarting the
 // lost controllers on new disks is enough.
-bool names_voters(const std::filesystem::path& log) {
+bool uses_dynamic_quorum(const std::filesystem::path& log) {
   std::ifstream file(log / raft::quorum_state_file_name, std::ios::binary);
   const auto state = raft::read_quorum_state(std::string(std::istreambuf_iterator<char>(file), {}));
   return state && state->data_version >= 1;
@@ -35,33 +35,34 @@ bool names_voters(const std::filesystem::path& log) {
 ExitCode take_over(const Context& context, const TakeOverOptions& options) {
   const auto config = load_config(options.source);
   if (!config) return ExitCode::usage;
-  const auto refuse = [&context](const std::string& message, const std::string& advice) {
-    complain(context, message, advice);
+  const auto reject = [&context](const std::string& message, const std::string& advice) {
+    print_error(context, message, advice);
     return ExitCode::failed;
   };
   const std::filesystem::path directory = config->node.logs.metadata_log_dir;
   const std::filesystem::path log = directory / raft::metadata_partition_directory;
   if (!config->node.is_controller || !std::filesystem::is_directory(log))
-    return refuse(fmt::format("no controller metadata log found in {}", directory.string()),
+    return reject(fmt::format("no controller metadata log found in {}", directory.string()),
                   "Specify the configuration file of a controller whose disk is intact");
   const auto lock = runtime::real::lock_file((directory / ".lock").string());
-  if (!lock) return refuse(fmt::format("a node is using {}", directory.string()), "Stop it first");
+  if (!lock) return reject(fmt::format("a node is using {}", directory.string()), "Stop it first");
   const std::filesystem::path request = log / raft::sole_voter_file_name;
   const int32_t node = config->node.node_id.value();
-  if (options.cancels) {
+  if (options.should_cancel) {
     std::filesystem::remove(request);
     print(fmt::format("Controller {} will start normally.\n", node));
     return ExitCode::ok;
   }
-  if (!names_voters(log))
-    return refuse("this cluster uses a static quorum (controller.quorum.voters)",
+  if (!uses_dynamic_quorum(log))
+    return reject("this cluster uses a static quorum (controller.quorum.voters)",
                   "Start the lost controllers with empty disks: nothing else is needed");
-  if (!confirm(options.is_sure, fmt::format("At its next startup, controller {} will become the only voter. Metadata "
-                                            "changes that only the other controllers had will be lost. Take over?",
-                                            node)))
+  if (!confirm(options.assume_yes,
+               fmt::format("At its next startup, controller {} will become the only voter. Metadata "
+                           "changes that only the other controllers had will be lost. Take over?",
+                           node)))
     return ExitCode::failed;
   if (!std::ofstream(request))
-    return refuse(fmt::format("cannot write {}: {}", request.string(), std::strerror(errno)),
+    return reject(fmt::format("cannot write {}: {}", request.string(), std::strerror(errno)),
                   "Run this as the user that runs the node");
   print(
       fmt::format("Controller {} will take over at its next startup. Do this on one node only. Then restart the "
@@ -80,9 +81,9 @@ void add_storage_take_over(Command storage, Context& context) {
                                         "Recover from the permanent loss of a controller majority: make this "
                                         "controller the only voter at its next startup");
   command.add_option("-c,--config", options->source.file, "Node configuration file").required();
-  command.add_flag("--yes", options->is_sure, "Do not ask for confirmation");
-  command.add_flag("--cancel", options->cancels, "Cancel the takeover, if the node has not been started since");
-  command.runs([options, &context] { return take_over(context, *options); });
+  command.add_flag("--yes", options->assume_yes, "Do not ask for confirmation");
+  command.add_flag("--cancel", options->should_cancel, "Cancel the takeover, if the node has not been started since");
+  command.set_handler([options, &context] { return take_over(context, *options); });
 }
 
 }  // namespace moldau::cli

@@ -31,9 +31,9 @@ task<ExitCode> alter(const Context& context, const TopicAlterOptions& options,
     if (!altered) co_return fail_with(context, altered.error());
   }
   if (options.partitions > 0) {
-    const auto grown =
+    const auto expanded =
         co_await client::set_partition_count(cluster, options.name, options.partitions, options.is_dry_run);
-    if (!grown) co_return fail_with(context, grown.error());
+    if (!expanded) co_return fail_with(context, expanded.error());
   }
   if (context.is_json) {
     boost::json::object json{
@@ -42,11 +42,11 @@ task<ExitCode> alter(const Context& context, const TopicAlterOptions& options,
     print_json(json);
     co_return ExitCode::ok;
   }
-  std::string what;
-  if (change_count > 0) what = fmt::format("{} setting{}", change_count, change_count == 1 ? "" : "s");
+  std::string summary;
+  if (change_count > 0) summary = fmt::format("{} setting{}", change_count, change_count == 1 ? "" : "s");
   if (options.partitions > 0)
-    what += fmt::format("{}the partition count (to {})", what.empty() ? "" : " and ", options.partitions);
-  print(fmt::format("{} {} of topic {}.\n", options.is_dry_run ? "Would change" : "Changed", what, options.name));
+    summary += fmt::format("{}the partition count (to {})", summary.empty() ? "" : " and ", options.partitions);
+  print(fmt::format("{} {} of topic {}.\n", options.is_dry_run ? "Would change" : "Changed", summary, options.name));
   co_return ExitCode::ok;
 }
 
@@ -63,13 +63,13 @@ void add_topic_alter(Command topic, Context& context) {
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
-  command.runs([options, &context] {
+  command.set_handler([options, &context] {
     auto changes = config_changes(context, options->set, options->unset);
     if (!changes) return ExitCode::usage;
     if (!options->target.empty()) changes->push_back({doctor::schedule_target_config, options->target});
     if (changes->empty() && options->partitions == 0) {
-      complain(context, "nothing to change",
-               "Specify --set key=value, --unset key, --deliver-to TOPIC or --partitions N");
+      print_error(context, "nothing to change",
+                  "Specify --set key=value, --unset key, --deliver-to TOPIC or --partitions N");
       return ExitCode::usage;
     }
     return run_with_cluster(context,

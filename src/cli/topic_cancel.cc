@@ -18,7 +18,7 @@ struct TopicCancelOptions {
   bool is_all = false;
   int32_t partition = -1;
   int64_t offset = -1;
-  bool is_sure = false;
+  bool assume_yes = false;
 
   [[nodiscard]] std::string subject() const { return partition < 0 ? name : client::name_of({name, partition}); }
 };
@@ -33,7 +33,7 @@ task<ExitCode> cancel_records(const Context& context, const TopicCancelOptions& 
   ExitCode exit_code = ExitCode::ok;
   for (int64_t index = std::max(options.partition, 0); index <= last && exit_code == ExitCode::ok; ++index) {
     const client::TopicPartition partition{options.name, static_cast<int32_t>(index)};
-    const auto count = co_await client::cancel_waiting_records(cluster, partition, from, end);
+    const auto count = co_await client::cancel_pending_records(cluster, partition, from, end);
     if (count)
       cancelled += *count;
     else
@@ -43,7 +43,7 @@ task<ExitCode> cancel_records(const Context& context, const TopicCancelOptions& 
   if (context.is_json)
     print_json(boost::json::object{{"topic", options.name}, {"cancelled", cancelled}});
   else
-    print(fmt::format("Canceled {} in {}{}.\n", counted(static_cast<size_t>(cancelled), "pending record"),
+    print(fmt::format("Canceled {} in {}{}.\n", pluralize(static_cast<size_t>(cancelled), "pending record"),
                       options.subject(), exit_code == ExitCode::ok ? "" : " before the error"));
   co_return exit_code;
 }
@@ -55,18 +55,18 @@ void add_topic_cancel(Command topic, Context& context) {
   Command command = topic.add_command("cancel", "Cancel pending records in a schedule topic");
   command.add_option("name", options->name, "The schedule topic").required();
   command.add_flag("--all", options->is_all, "Cancel all pending records in the topic, or in --partition");
-  command.add_option("-p,--partition", options->partition, "The partition").not_negative();
-  command.add_option("-o,--offset", options->offset, "Cancel the record at this offset of --partition").not_negative();
-  command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
-  command.runs([options, &context] {
+  command.add_option("-p,--partition", options->partition, "The partition").non_negative();
+  command.add_option("-o,--offset", options->offset, "Cancel the record at this offset of --partition").non_negative();
+  command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
+  command.set_handler([options, &context] {
     if (options->is_all ? options->offset >= 0 : options->offset < 0 || options->partition < 0) {
-      complain(context, "missing or conflicting options for the records to cancel",
-               "Specify either --all, or --partition P --offset N");
+      print_error(context, "missing or conflicting options for the records to cancel",
+                  "Specify either --all, or --partition P --offset N");
       return ExitCode::usage;
     }
     const std::string records =
         options->is_all ? "all pending records" : fmt::format("the record at offset {}", options->offset);
-    if (!confirm(options->is_sure, fmt::format("Permanently cancel {} in {}?", records, options->subject())))
+    if (!confirm(options->assume_yes, fmt::format("Permanently cancel {} in {}?", records, options->subject())))
       return ExitCode::failed;
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return cancel_records(context, *options, cluster); });

@@ -30,10 +30,10 @@ task<client::client_result<client::CreatedTopic>> create_like_target(client::Clu
   auto target = co_await cluster.topic(target_name, false, false);
   while (!target && target.error().code == protocol::ErrorCode::unknown_topic_or_partition) {
     // Only the controller knows whether the target is missing or this broker's metadata is stale.
-    client::NewTopic trial = topic;
-    trial.partitions = 1;
-    trial.validate_only = true;
-    MOLDAU_CO_CHECK(co_await client::create_topic(cluster, std::move(trial)));
+    client::NewTopic probe = topic;
+    probe.partitions = 1;
+    probe.validate_only = true;
+    MOLDAU_CO_CHECK(co_await client::create_topic(cluster, std::move(probe)));
     if (!co_await cluster.back_off(deadline_us)) break;
     target = co_await cluster.topic(target_name, false, false);
   }
@@ -49,8 +49,8 @@ task<ExitCode> create(const Context& context, const TopicCreateOptions& options,
                       : create_like_target(cluster, std::move(topic), options.target);
   const auto created = co_await std::move(creation);
   if (!created) {
-    const bool is_there = created.error().code == protocol::ErrorCode::topic_already_exists;
-    if (!is_there || !options.if_not_exists) co_return fail_with(context, created.error());
+    const bool already_exists = created.error().code == protocol::ErrorCode::topic_already_exists;
+    if (!already_exists || !options.if_not_exists) co_return fail_with(context, created.error());
     if (context.is_json)
       print_json(boost::json::object{{"topic", options.name}, {"created", false}});
     else
@@ -92,23 +92,23 @@ void add_topic_create(Command topic, Context& context) {
   command.add_option("--set", options->settings, "Topic config, key=value; may be repeated");
   command.add_flag("--if-not-exists", options->if_not_exists, "Succeed if the topic already exists");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the request without creating the topic");
-  command.runs([options, &context] {
-    client::NewTopic wanted{.name = options->name,
-                            .partitions = options->partitions,
-                            .replication_factor = options->replication_factor,
-                            .validate_only = options->is_dry_run};
+  command.set_handler([options, &context] {
+    client::NewTopic new_topic{.name = options->name,
+                               .partitions = options->partitions,
+                               .replication_factor = options->replication_factor,
+                               .validate_only = options->is_dry_run};
     for (const std::string& setting : options->settings) {
       auto parsed = parse_key_value(setting);
       if (!parsed) {
-        complain(context, fmt::format("invalid setting '{}'", setting),
-                 "Use --set key=value, such as --set retention.ms=60000");
+        print_error(context, fmt::format("invalid setting '{}'", setting),
+                    "Use --set key=value, such as --set retention.ms=60000");
         return ExitCode::usage;
       }
-      wanted.configs.push_back(std::move(*parsed));
+      new_topic.configs.push_back(std::move(*parsed));
     }
-    if (!options->target.empty()) wanted.configs.emplace_back(doctor::schedule_target_config, options->target);
+    if (!options->target.empty()) new_topic.configs.emplace_back(doctor::schedule_target_config, options->target);
     return run_with_cluster(context,
-                            [&](client::Cluster& cluster) { return create(context, *options, wanted, cluster); });
+                            [&](client::Cluster& cluster) { return create(context, *options, new_topic, cluster); });
   });
 }
 

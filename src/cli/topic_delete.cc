@@ -15,7 +15,7 @@ namespace {
 struct TopicDeleteOptions {
   std::vector<std::string> names;
   bool if_exists = false;
-  bool is_sure = false;
+  bool assume_yes = false;
 };
 
 task<ExitCode> remove(const Context& context, const TopicDeleteOptions& options, client::Cluster& cluster) {
@@ -43,9 +43,9 @@ void add_topic_delete(Command topic, Context& context) {
   Command command = topic.add_command("delete", "Delete topics and their records");
   command.add_option("name", options->names, "Topics to delete").required();
   command.add_flag("--if-exists", options->if_exists, "Succeed if a topic does not exist");
-  command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
-  command.runs([options, &context] {
-    if (!confirm(options->is_sure, fmt::format("Delete {} with all records?", fmt::join(options->names, ", "))))
+  command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
+  command.set_handler([options, &context] {
+    if (!confirm(options->assume_yes, fmt::format("Delete {} with all records?", fmt::join(options->names, ", "))))
       return ExitCode::failed;
     return run_with_cluster(context, [&](client::Cluster& cluster) { return remove(context, *options, cluster); });
   });

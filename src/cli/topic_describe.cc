@@ -62,12 +62,12 @@ void show(const client::TopicMetadata& topic, const Settings& configs, const std
   if (!configs) {
     print("  settings  not authorized: requires DESCRIBE_CONFIGS permission\n");
   } else if (!with_all_settings) {
-    std::string own;
+    std::string overrides;
     for (const auto& entry : *configs) {
       if (entry.source != client::ConfigEntry::Source::topic) continue;
-      own += fmt::format("{}{}={}", own.empty() ? "" : ", ", entry.name, printable(value_of(entry)));
+      overrides += fmt::format("{}{}={}", overrides.empty() ? "" : ", ", entry.name, printable(value_of(entry)));
     }
-    print(fmt::format("  settings  {}\n", own.empty() ? "defaults (--all lists them)" : own));
+    print(fmt::format("  settings  {}\n", overrides.empty() ? "defaults (--all lists them)" : overrides));
   }
   print("\n");
   using enum Table::Align;
@@ -80,11 +80,11 @@ void show(const client::TopicMetadata& topic, const Settings& configs, const std
                {"OFFSETS", right}});
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const auto& partition = topic.partitions[i];
-    const auto& at = offsets[i];
+    const auto& range = offsets[i];
     table.add({std::to_string(i), partition.leader_id < 0 ? "none" : std::to_string(partition.leader_id),
                fmt::format("{}", fmt::join(partition.replicas, ",")), fmt::format("{}", fmt::join(partition.isr, ",")),
-               at.start < 0 ? "?" : count_text(at.start), at.end < 0 ? "?" : count_text(at.end),
-               at.start < 0 || at.end < 0 ? "?" : count_text(at.end - at.start)});
+               range.start < 0 ? "?" : format_count(range.start), range.end < 0 ? "?" : format_count(range.end),
+               range.start < 0 || range.end < 0 ? "?" : format_count(range.end - range.start)});
   }
   print(table.to_string());
   if (schedule) print("\n" + schedule_text(*schedule));
@@ -100,17 +100,17 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
   ExitCode exit_code = ExitCode::ok;
   bool is_first = true;
   for (const std::string& name : options.names) {
-    const auto known = co_await cluster.topic(name, false, false);
-    if (!known) {
-      exit_code = fail_with(context, known.error());
+    const auto topic_metadata = co_await cluster.topic(name, false, false);
+    if (!topic_metadata) {
+      exit_code = fail_with(context, topic_metadata.error());
       if (exit_code == ExitCode::cannot_connect) co_return exit_code;
       continue;
     }
-    const client::TopicMetadata& topic = **known;
-    auto described = co_await client::topic_configs(cluster, name);
-    if (!described && described.error().code != protocol::ErrorCode::topic_authorization_failed)
-      co_return fail_with(context, described.error());
-    const Settings configs = described ? Settings(*std::move(described)) : std::nullopt;
+    const client::TopicMetadata& topic = **topic_metadata;
+    auto description = co_await client::topic_configs(cluster, name);
+    if (!description && description.error().code != protocol::ErrorCode::topic_authorization_failed)
+      co_return fail_with(context, description.error());
+    const Settings configs = description ? Settings(*std::move(description)) : std::nullopt;
     std::vector<client::OffsetQuery> queries;
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const client::TopicPartition partition{name, static_cast<int32_t>(i)};
@@ -122,10 +122,10 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
     if (!found) co_return fail_with(context, found.error());
     std::vector<PartitionOffsets> offsets(topic.partitions.size());
     for (size_t i = 0; i < found->size(); ++i) {
-      const auto& one = (*found)[i];
-      if (one.error) continue;
-      auto& target = offsets[static_cast<size_t>(one.partition.partition)];
-      (queries[i].timestamp == client::earliest_offset ? target.start : target.end) = one.offset;
+      const auto& entry = (*found)[i];
+      if (entry.error) continue;
+      auto& target = offsets[static_cast<size_t>(entry.partition.partition)];
+      (queries[i].timestamp == client::earliest_offset ? target.start : target.end) = entry.offset;
     }
     const auto schedule = co_await describe_schedule(cluster, topic, configs ? &*configs : nullptr);
     if (context.is_json) {
@@ -145,7 +145,7 @@ void add_topic_describe(Command topic, Context& context) {
   Command command = topic.add_command("describe", "Show a topic's partitions, offsets and settings");
   command.add_option("name", options->names, "Topics to describe").required();
   command.add_flag("--all", options->with_all_settings, "Also list all settings, and the source of each value");
-  command.runs([options, &context] {
+  command.set_handler([options, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return describe(context, *options, cluster); });
   });
 }

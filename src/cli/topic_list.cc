@@ -42,14 +42,14 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
   }
   Table table({{"TOPIC"}, {"PARTITIONS", Table::Align::right}, {"REPLICAS", Table::Align::right}, {"STATE"}});
   for (const auto& topic : topics) {
-    const auto without_leader = std::ranges::count_if(topic.partitions, [](const auto& p) { return p.leader_id < 0; });
-    const auto short_of_replicas = std::ranges::count_if(
+    const auto leaderless = std::ranges::count_if(topic.partitions, [](const auto& p) { return p.leader_id < 0; });
+    const auto under_replicated = std::ranges::count_if(
         topic.partitions, [](const auto& p) { return p.isr_nodes.size() < p.replica_nodes.size(); });
     std::string state = "ok";
-    if (without_leader > 0)
-      state = fmt::format("{} without a leader", without_leader);
-    else if (short_of_replicas > 0)
-      state = fmt::format("{} under-replicated", short_of_replicas);
+    if (leaderless > 0)
+      state = fmt::format("{} without a leader", leaderless);
+    else if (under_replicated > 0)
+      state = fmt::format("{} under-replicated", under_replicated);
     table.add({*topic.name, std::to_string(topic.partitions.size()),
                std::to_string(topic.partitions.empty() ? 0 : topic.partitions.front().replica_nodes.size()), state});
   }
@@ -63,7 +63,7 @@ void add_topic_list(Command topic, Context& context) {
   auto with_internal = std::make_shared<bool>(false);
   Command command = topic.add_command("list", "List topics");
   command.add_flag("--internal", *with_internal, "Include internal topics, such as __consumer_offsets");
-  command.runs([with_internal, &context] {
+  command.set_handler([with_internal, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list(context, *with_internal, cluster); });
   });
 }

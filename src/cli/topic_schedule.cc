@@ -50,9 +50,9 @@ std::string schedule_text(const TopicSchedule& schedule) {
     if (status.waiting_count < 0)
       table.add({std::to_string(i), "?", "?", "?", "?", "?"});
     else
-      table.add({std::to_string(i), count_text(status.waiting_count), count_text(status.due_count),
-                 count_text(status.undeliverable_count), count_text(status.expired_count),
-                 instant_text(status.next_due_timestamp)});
+      table.add({std::to_string(i), format_count(status.waiting_count), format_count(status.due_count),
+                 format_count(status.undeliverable_count), format_count(status.expired_count),
+                 format_timestamp(status.next_due_timestamp)});
     if (!status.stall.empty()) reasons += fmt::format("Partition {} is stalled: {}\n", i, printable(status.stall));
     if (!status.first_undeliverable.empty())
       reasons += fmt::format("Partition {} has undeliverable records: {}\n", i, printable(status.first_undeliverable));

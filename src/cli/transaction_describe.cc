@@ -15,8 +15,8 @@ namespace moldau::cli {
 static void show_transaction(const Context& context, const client::TransactionDescription& transaction) {
   if (context.is_json) {
     boost::json::array partitions;
-    for (const client::TopicPartition& one : transaction.partitions)
-      partitions.push_back(boost::json::object{{"topic", one.topic}, {"partition", one.partition}});
+    for (const client::TopicPartition& entry : transaction.partitions)
+      partitions.push_back(boost::json::object{{"topic", entry.topic}, {"partition", entry.partition}});
     print_json(boost::json::object{{"transactional_id", transaction.id},
                                    {"state", transaction.state},
                                    {"producer_id", transaction.producer_id},
@@ -35,11 +35,11 @@ static void show_transaction(const Context& context, const client::TransactionDe
                   "  producer     id {}, epoch {}\n"
                   "  coordinator  node {}\n"
                   "  partitions   {}\n",
-                  printable(transaction.id), transaction.state, instant_text(transaction.start_ms),
-                  duration_text(transaction.timeout_ms), transaction.producer_id, transaction.producer_epoch,
+                  printable(transaction.id), transaction.state, format_timestamp(transaction.start_ms),
+                  format_duration(transaction.timeout_ms), transaction.producer_id, transaction.producer_epoch,
                   transaction.coordinator, transaction.partitions.size()));
-  for (const client::TopicPartition& one : transaction.partitions)
-    print(fmt::format("    {}-{}\n", printable(one.topic), one.partition));
+  for (const client::TopicPartition& entry : transaction.partitions)
+    print(fmt::format("    {}-{}\n", printable(entry.topic), entry.partition));
 }
 
 static task<ExitCode> describe_transactions(const Context& context, const std::vector<std::string>& ids,
@@ -61,7 +61,7 @@ void add_transaction_describe(Command transaction, Context& context) {
   auto ids = std::make_shared<std::vector<std::string>>();
   Command command = transaction.add_command("describe", "Show the producer, state and partitions of transactional ids");
   command.add_option("id", *ids, "Transactional ids").required();
-  command.runs([ids, &context] {
+  command.set_handler([ids, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return describe_transactions(context, *ids, cluster); });
   });

@@ -15,14 +15,14 @@ static task<ExitCode> list_transactions(const Context& context, bool only_open, 
   // A transaction in PrepareCommit or PrepareAbort stays open in its partitions until the markers are written.
   if (only_open)
     std::erase_if(*transactions,
-                  [](const auto& one) { return one.state != "Ongoing" && !one.state.starts_with("Prepare"); });
+                  [](const auto& entry) { return entry.state != "Ongoing" && !entry.state.starts_with("Prepare"); });
   if (context.is_json) {
     boost::json::array json;
-    for (const auto& one : *transactions)
-      json.push_back(boost::json::object{{"transactional_id", one.id},
-                                         {"state", one.state},
-                                         {"producer_id", one.producer_id},
-                                         {"coordinator", one.coordinator}});
+    for (const auto& entry : *transactions)
+      json.push_back(boost::json::object{{"transactional_id", entry.id},
+                                         {"state", entry.state},
+                                         {"producer_id", entry.producer_id},
+                                         {"coordinator", entry.coordinator}});
     print_json(json);
     co_return ExitCode::ok;
   }
@@ -32,8 +32,8 @@ static task<ExitCode> list_transactions(const Context& context, bool only_open, 
   }
   using enum Table::Align;
   Table table({{"TRANSACTIONAL ID"}, {"STATE"}, {"PRODUCER ID", right}, {"COORDINATOR", right}});
-  for (const auto& one : *transactions)
-    table.add({one.id, one.state, std::to_string(one.producer_id), std::to_string(one.coordinator)});
+  for (const auto& entry : *transactions)
+    table.add({entry.id, entry.state, std::to_string(entry.producer_id), std::to_string(entry.coordinator)});
   print(table.to_string());
   co_return ExitCode::ok;
 }
@@ -42,7 +42,7 @@ void add_transaction_list(Command transaction, Context& context) {
   auto only_open = std::make_shared<bool>(false);
   Command command = transaction.add_command("list", "List transactional ids and the state of their transactions");
   command.add_flag("--open", *only_open, "Only those with an open transaction");
-  command.runs([only_open, &context] {
+  command.set_handler([only_open, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return list_transactions(context, *only_open, cluster); });
   });

@@ -49,8 +49,8 @@ TEST(Units, times_may_have_a_zone) {
 
 TEST(Units, printed_times_parse_to_the_same_time) {
   for (int64_t ms : {0LL, 1LL, 1'750'000'000'123LL, 4'102'444'799'999LL})
-    EXPECT_EQ(parse_instant_ms(instant_text(ms)), ms);
-  EXPECT_EQ(instant_text(-1), "-");
+    EXPECT_EQ(parse_instant_ms(format_timestamp(ms)), ms);
+  EXPECT_EQ(format_timestamp(-1), "-");
 }
 
 TEST(Units, a_host_may_have_a_port) {

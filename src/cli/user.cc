@@ -24,7 +24,7 @@ struct UserOptions {
 };
 
 std::vector<sasl::ScramMechanism> mechanisms_of(const UserOptions& options) {
-  if (const auto one = sasl::find_scram_mechanism(options.mechanism)) return {*one};
+  if (const auto mechanism = sasl::find_scram_mechanism(options.mechanism)) return {*mechanism};
   return {sasl::ScramMechanism::sha256, sasl::ScramMechanism::sha512};
 }
 
@@ -32,18 +32,18 @@ std::vector<sasl::ScramMechanism> mechanisms_of(const UserOptions& options) {
 // other users of this machine.
 std::string read_password() {
   const bool is_terminal = isatty(STDIN_FILENO) != 0;
-  termios shown{};
+  termios original{};
   if (is_terminal) {
     std::fputs("Password: ", stderr);
-    tcgetattr(STDIN_FILENO, &shown);
-    termios hidden = shown;
-    hidden.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+    tcgetattr(STDIN_FILENO, &original);
+    termios no_echo = original;
+    no_echo.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &no_echo);
   }
   std::string password;
   for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar()) password += static_cast<char>(c);
   if (is_terminal) {
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &original);
     std::fputs("\n", stderr);
   }
   if (password.ends_with('\r')) password.pop_back();
@@ -57,7 +57,7 @@ task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {
   for (const auto& [user, logins] : *users) {
     boost::json::array names;
     std::string text;
-    for (const client::ScramLogin& login : logins) {
+    for (const client::ScramCredentialInfo& login : logins) {
       names.emplace_back(sasl::name_of(login.mechanism));
       text.append(text.empty() ? "" : ", ").append(sasl::name_of(login.mechanism));
     }
@@ -68,15 +68,15 @@ task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {
   co_return ExitCode::ok;
 }
 
-void report_user(const Context& context, std::string_view name, std::string_view done) {
+void report_user(const Context& context, std::string_view name, std::string_view outcome) {
   if (context.is_json)
-    print_json(boost::json::object{{"user", name}, {"result", done}});
+    print_json(boost::json::object{{"user", name}, {"result", outcome}});
   else
-    print(fmt::format("User {} {}.\n", printable(name), done));
+    print(fmt::format("User {} {}.\n", printable(name), outcome));
 }
 
-task<ExitCode> add_one(const Context& context, const UserOptions& options, const std::string& password,
-                       client::Cluster& cluster) {
+task<ExitCode> upsert_credentials(const Context& context, const UserOptions& options, const std::string& password,
+                                  client::Cluster& cluster) {
   for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
     const auto put = co_await client::put_scram_user(cluster, options.name, password, {.mechanism = mechanism});
     if (!put) co_return fail_with(context, put.error());
@@ -85,22 +85,22 @@ task<ExitCode> add_one(const Context& context, const UserOptions& options, const
   co_return ExitCode::ok;
 }
 
-task<ExitCode> remove_one(const Context& context, const UserOptions& options, client::Cluster& cluster) {
+task<ExitCode> remove_credentials(const Context& context, const UserOptions& options, client::Cluster& cluster) {
   const auto users = co_await client::scram_users(cluster);
   if (!users) co_return fail_with(context, users.error());
   const auto found = users->find(options.name);
   bool is_removed = false;
   for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
     if (found == users->end() ||
-        std::ranges::find(found->second, mechanism, &client::ScramLogin::mechanism) == found->second.end())
+        std::ranges::find(found->second, mechanism, &client::ScramCredentialInfo::mechanism) == found->second.end())
       continue;
     const auto removed = co_await client::remove_scram_user(cluster, options.name, mechanism);
     if (!removed) co_return fail_with(context, removed.error());
     is_removed = true;
   }
   if (!is_removed) {
-    complain(context, fmt::format("no matching SCRAM credential for user {}", printable(options.name)),
-             "List the existing credentials with: moldau user list");
+    print_error(context, fmt::format("no matching SCRAM credential for user {}", printable(options.name)),
+                "List the existing credentials with: moldau user list");
     co_return ExitCode::failed;
   }
   report_user(context, options.name, "can no longer log in with this password");
@@ -111,7 +111,7 @@ task<ExitCode> remove_one(const Context& context, const UserOptions& options, cl
 
 void add_user(Command app, Context& context) {
   Command user = app.add_command("user", "List, add and remove SCRAM users");
-  user.add_command("list", "List the users").runs([&context] {
+  user.add_command("list", "List the users").set_handler([&context] {
     return run_with_cluster(context, [&context](client::Cluster& cluster) { return list_users(context, cluster); });
   });
 
@@ -123,17 +123,19 @@ void add_user(Command app, Context& context) {
     return command;
   };
   declare(user.add_command("add", "Add a user, or change its password, which is read from standard input"))
-      .runs([options, &context] {
+      .set_handler([options, &context] {
         const std::string password = read_password();
         if (password.empty()) {
-          complain(context, "the password is empty", "Type it, or write it to standard input");
+          print_error(context, "the password is empty", "Type it, or write it to standard input");
           return ExitCode::usage;
         }
-        return run_with_cluster(
-            context, [&](client::Cluster& cluster) { return add_one(context, *options, password, cluster); });
+        return run_with_cluster(context, [&](client::Cluster& cluster) {
+          return upsert_credentials(context, *options, password, cluster);
+        });
       });
-  declare(user.add_command("remove", "Remove a user's SCRAM credentials")).runs([options, &context] {
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return remove_one(context, *options, cluster); });
+  declare(user.add_command("remove", "Remove a user's SCRAM credentials")).set_handler([options, &context] {
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return remove_credentials(context, *options, cluster); });
   });
 }
 

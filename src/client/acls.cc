@@ -13,7 +13,7 @@ namespace {
 
 constexpr int8_t any = 1;
 
-Error refusal(ErrorCode code, std::string_view what, const std::optional<std::string>& detail) {
+Error acl_error(ErrorCode code, std::string_view what, const std::optional<std::string>& detail) {
   Error error = server_error(code, what, detail.value_or(""));
   if (code == ErrorCode::security_disabled)
     error.advice =
@@ -25,7 +25,7 @@ Error refusal(ErrorCode code, std::string_view what, const std::optional<std::st
 
 }  // namespace
 
-AclFilter every_acl() {
+AclFilter any_acl_filter() {
   return {.resource_type_filter = any,
           .resource_name_filter = std::nullopt,
           .pattern_type_filter = any,
@@ -44,11 +44,11 @@ task<client_result<std::vector<Acl>>> find_acls(Cluster& cluster, const AclFilte
   request.host_filter = filter.host_filter;
   request.operation = filter.operation;
   request.permission_type = filter.permission_type;
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::DescribeAclsResponse>(std::move(request)));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(refusal(reply.message.error_code, "cannot list the ACLs", reply.message.error_message));
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::DescribeAclsResponse>(std::move(request)));
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(acl_error(response.message.error_code, "cannot list the ACLs", response.message.error_message));
   std::vector<Acl> found;
-  for (const auto& resource : reply.message.resources)
+  for (const auto& resource : response.message.resources)
     for (const auto& acl : resource.acls)
       found.push_back({.resource_type = resource.resource_type,
                        .resource_name = resource.resource_name,
@@ -63,21 +63,21 @@ task<client_result<std::vector<Acl>>> find_acls(Cluster& cluster, const AclFilte
 task<client_result<>> create_acls(Cluster& cluster, const std::vector<Acl>& acls) {
   protocol::CreateAclsRequest request;
   request.creations = acls;
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::CreateAclsResponse>(std::move(request)));
-  for (const auto& result : reply.message.results)
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::CreateAclsResponse>(std::move(request)));
+  for (const auto& result : response.message.results)
     if (result.error_code != ErrorCode::none)
-      co_return fail(refusal(result.error_code, "cannot create an ACL", result.error_message));
+      co_return fail(acl_error(result.error_code, "cannot create an ACL", result.error_message));
   co_return client_result<>{};
 }
 
 task<client_result<std::vector<Acl>>> delete_acls(Cluster& cluster, const std::vector<AclFilter>& filters) {
   protocol::DeleteAclsRequest request;
   request.filters = filters;
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::DeleteAclsResponse>(std::move(request)));
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::DeleteAclsResponse>(std::move(request)));
   std::vector<Acl> deleted;
-  for (const auto& result : reply.message.filter_results) {
+  for (const auto& result : response.message.filter_results) {
     if (result.error_code != ErrorCode::none)
-      co_return fail(refusal(result.error_code, "cannot delete the ACLs", result.error_message));
+      co_return fail(acl_error(result.error_code, "cannot delete the ACLs", result.error_message));
     for (const auto& acl : result.matching_acls)
       deleted.push_back({.resource_type = acl.resource_type,
                          .resource_name = acl.resource_name,

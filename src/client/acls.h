@@ -14,7 +14,7 @@ using Acl = protocol::CreateAclsRequest::AclCreation;
 using AclFilter = protocol::DeleteAclsRequest::DeleteAclsFilter;
 
 // Matches every ACL.
-[[nodiscard]] AclFilter every_acl();
+[[nodiscard]] AclFilter any_acl_filter();
 
 task<client_result<std::vector<Acl>>> find_acls(Cluster& cluster, const AclFilter& filter);
 // Returns the error for the first rejected ACL; the others are still created. Creating an existing ACL is not an error.

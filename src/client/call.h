@@ -42,42 +42,42 @@ struct AnyRequest {
 };
 
 // An undecoded response frame and the connection it arrived on.
-struct Answer {
+struct RawResponse {
   protocol::ApiKey key{};
   int16_t version = 0;
   Bytes frame;
-  std::shared_ptr<BrokerConnection> from;
+  std::shared_ptr<BrokerConnection> connection;
 
   // The bytes after the response header. Empty, which is never a valid body, if the header is truncated.
   [[nodiscard]] ByteView body() const;
   // Closes the connection, because its responses can no longer be trusted, and returns the error.
-  [[nodiscard]] Error not_understood(const protocol::DecodeError& error) const;
+  [[nodiscard]] Error on_decode_error(const protocol::DecodeError& error) const;
   // Delays further requests on this connection by the broker's throttle time (KIP-219).
-  void pause(int32_t duration_ms) const;
+  void throttle(int32_t duration_ms) const;
 };
 
 // A decoded response. Records inside `message` are views into `frame`.
 template <class Response>
-struct Reply {
+struct DecodedResponse {
   Response message;
   int16_t version = 0;
   Bytes frame;
 };
 
 template <class Response>
-client_result<Reply<Response>> decode_answer(client_result<Answer> answer) {
-  if (!answer) return fail(std::move(answer).error());
-  MOLDAU_ASSERT(answer->key == Response::api_key);
-  client_result<Reply<Response>> reply;
-  protocol::Reader reader(answer->body());
-  read(reader, reply->message, answer->version);
-  if (reader.failed()) return fail(answer->not_understood(reader.error()));
-  if constexpr (requires { reply->message.throttle_time_ms; }) {
-    if (reply->message.throttle_time_ms > 0) answer->pause(reply->message.throttle_time_ms);
+client_result<DecodedResponse<Response>> decode_response(client_result<RawResponse> raw) {
+  if (!raw) return fail(std::move(raw).error());
+  MOLDAU_ASSERT(raw->key == Response::api_key);
+  client_result<DecodedResponse<Response>> response;
+  protocol::Reader reader(raw->body());
+  read(reader, response->message, raw->version);
+  if (reader.failed()) return fail(raw->on_decode_error(reader.error()));
+  if constexpr (requires { response->message.throttle_time_ms; }) {
+    if (response->message.throttle_time_ms > 0) raw->throttle(response->message.throttle_time_ms);
   }
-  reply->version = answer->version;
-  reply->frame = std::move(answer->frame);  // moving the buffer keeps the views valid
-  return reply;
+  response->version = raw->version;
+  response->frame = std::move(raw->frame);  // moving the buffer keeps the views valid
+  return response;
 }
 
 // A pending call; `co_await` yields a client_result<DecodedResponse<Response>>. Like a task, it is lazy and can be
@@ -85,15 +85,17 @@ client_result<Reply<Response>> decode_answer(client_result<Answer> answer) {
 template <class Response>
 class [[nodiscard]] Call {
  public:
-  explicit Call(task<client_result<Answer>> exchange) : exchange_(std::move(exchange)) {}
+  explicit Call(task<client_result<RawResponse>> exchange) : exchange_(std::move(exchange)) {}
 
   auto operator co_await() && { return Awaiter{std::move(exchange_).operator co_await()}; }
 
  private:
-  using Exchange = task<client_result<Answer>>;
+  using Exchange = task<client_result<RawResponse>>;
   using ExchangeAwaiter = decltype(std::declval<Exchange>().operator co_await());
   struct Awaiter : ExchangeAwaiter {
-    client_result<Reply<Response>> await_resume() { return decode_answer<Response>(ExchangeAwaiter::await_resume()); }
+    client_result<DecodedResponse<Response>> await_resume() {
+      return decode_response<Response>(ExchangeAwaiter::await_resume());
+    }
   };
 
   Exchange exchange_;

@@ -28,82 +28,83 @@ int64_t Cluster::retry_deadline_us() const {
 }
 
 task<bool> Cluster::back_off(int64_t deadline_us) {
-  if (has_given_up_ || runtime::Shard::current().now_us() + options_.retry_backoff_ms * 1000 >= deadline_us)
+  if (is_canceled_ || runtime::Shard::current().now_us() + options_.retry_backoff_ms * 1000 >= deadline_us)
     co_return false;
   co_await runtime::sleep_ms(options_.retry_backoff_ms);
-  co_return !has_given_up_;
+  co_return !is_canceled_;
 }
 
 task<client_result<BrokerPtr>> Cluster::connect(runtime::Address address) {
-  if (has_given_up_) co_return fail(Error{.kind = Error::Kind::disconnected, .message = "the command was stopped"});
+  if (is_canceled_) co_return fail(Error{.kind = Error::Kind::disconnected, .message = "the command was stopped"});
   co_return co_await BrokerConnection::open(environment_, readers_, std::move(address), options_.connection);
 }
 
-task<client_result<Answer>> Cluster::exchange_with_any(AnyRequest request, int64_t extra_timeout_ms) {
+task<client_result<RawResponse>> Cluster::exchange_with_any(AnyRequest request, int64_t extra_timeout_ms) {
   const int64_t deadline_us = retry_deadline_us();
   while (true) {
     MOLDAU_CO_TRY(const BrokerPtr broker, co_await any_broker());
-    auto answer = co_await broker->exchange(request, extra_timeout_ms, INT16_MAX);
+    auto raw = co_await broker->exchange(request, extra_timeout_ms, INT16_MAX);
     // Retry only disconnects, typically of a connection that died while idle. After other errors the request may
     // already have been executed.
-    if (answer || answer.error().kind != Error::Kind::disconnected) co_return answer;
-    if (!broker->has_served()) {  // the listener may require authentication
-      const Error refused = co_await explain_refusal(environment_, broker->peer(), options_.connection, answer.error());
-      if (refused.kind != Error::Kind::disconnected) co_return fail(refused);
+    if (raw || raw.error().kind != Error::Kind::disconnected) co_return raw;
+    if (!broker->has_responded()) {  // the listener may require authentication
+      const Error diagnosis =
+          co_await diagnose_rejection(environment_, broker->peer(), options_.connection, raw.error());
+      if (diagnosis.kind != Error::Kind::disconnected) co_return fail(diagnosis);
     }
-    if (!co_await back_off(deadline_us)) co_return answer;
+    if (!co_await back_off(deadline_us)) co_return raw;
   }
 }
 
-task<client_result<Answer>> Cluster::exchange_with_coordinator(
-    CoordinatorKey key, AnyRequest request, std::function<protocol::ErrorCode(const Answer&)> code_of,
+task<client_result<RawResponse>> Cluster::exchange_with_coordinator(
+    CoordinatorKey key, AnyRequest request, std::function<protocol::ErrorCode(const RawResponse&)> code_of,
     int16_t max_version, int64_t extra_timeout_ms) {
   const int64_t deadline_us = retry_deadline_us();
   while (true) {
     MOLDAU_CO_TRY(const BrokerPtr broker, co_await coordinator(key));
-    auto answer = co_await broker->exchange(request, extra_timeout_ms, max_version);
-    if (answer) {
-      const ErrorCode code = code_of(*answer);
+    auto raw = co_await broker->exchange(request, extra_timeout_ms, max_version);
+    if (raw) {
+      const ErrorCode code = code_of(*raw);
       const bool has_moved = code == ErrorCode::not_coordinator || code == ErrorCode::coordinator_not_available ||
                              code == ErrorCode::coordinator_load_in_progress;
-      if (!has_moved) co_return answer;
-    } else if (answer.error().kind != Error::Kind::disconnected) {
-      co_return answer;
+      if (!has_moved) co_return raw;
+    } else if (raw.error().kind != Error::Kind::disconnected) {
+      co_return raw;
     }
-    forget_coordinator(key);
-    if (!co_await back_off(deadline_us)) co_return answer;
+    invalidate_coordinator(key);
+    if (!co_await back_off(deadline_us)) co_return raw;
   }
 }
 
 task<client_result<BrokerPtr>> Cluster::any_broker() {
-  const auto held = co_await connecting_.lock();
+  const auto lock = co_await connect_mutex_.lock();
   if (bootstrap_ && bootstrap_->is_open()) co_return bootstrap_;
-  for (const auto& [id, known] : brokers_) {
-    if (known->is_open()) co_return known;
+  for (const auto& [id, cached] : brokers_) {
+    if (cached->is_open()) co_return cached;
   }
   std::vector<runtime::Address> candidates = options_.bootstrap;
   for (const auto& [id, address] : addresses_) {
     if (std::ranges::find(candidates, address) == candidates.end()) candidates.push_back(address);
   }
-  Error last{.kind = Error::Kind::cannot_connect,
-             .message = "no broker to connect to",
-             .advice = "Specify one with --bootstrap-server host:port"};
+  Error last_error{.kind = Error::Kind::cannot_connect,
+                   .message = "no broker to connect to",
+                   .advice = "Specify one with --bootstrap-server host:port"};
   for (const runtime::Address& address : candidates) {
     auto opened = co_await connect(address);
     if (opened) {
       bootstrap_ = std::move(*opened);
       co_return bootstrap_;
     }
-    last = std::move(opened).error();
+    last_error = std::move(opened).error();
   }
-  co_return fail(std::move(last));
+  co_return fail(std::move(last_error));
 }
 
 task<client_result<BrokerPtr>> Cluster::broker(int32_t node_id) {
   if (!addresses_.contains(node_id)) MOLDAU_CO_CHECK(co_await metadata(std::vector<std::string>{}));
-  const auto held = co_await connecting_.lock();
-  if (const auto known = brokers_.find(node_id); known != brokers_.end() && known->second->is_open())
-    co_return known->second;
+  const auto lock = co_await connect_mutex_.lock();
+  if (const auto cached = brokers_.find(node_id); cached != brokers_.end() && cached->second->is_open())
+    co_return cached->second;
   const auto address = addresses_.find(node_id);
   if (address == addresses_.end()) {
     co_return fail(Error{.kind = Error::Kind::cannot_connect,
@@ -120,8 +121,8 @@ task<client_result<BrokerPtr>> Cluster::broker(int32_t node_id) {
 }
 
 task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
-  if (const auto known = coordinators_.find(key); known != coordinators_.end()) {
-    auto connected = co_await broker(known->second);
+  if (const auto cached = coordinators_.find(key); cached != coordinators_.end()) {
+    auto connected = co_await broker(cached->second);
     if (connected) co_return connected;
     coordinators_.erase(key);
   }
@@ -131,29 +132,30 @@ task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
     request.key = key.id;
     request.key_type = static_cast<int8_t>(key.kind);
     request.coordinator_keys = {key.id};
-    MOLDAU_CO_TRY(auto reply, co_await call_any<FindCoordinatorResponse>(std::move(request)));
-    const FindCoordinatorResponse& found = reply.message;
-    FindCoordinatorResponse::Coordinator at;
-    if (reply.version >= 4 && !found.coordinators.empty()) {
-      at = found.coordinators.front();
+    MOLDAU_CO_TRY(auto response, co_await call_any<FindCoordinatorResponse>(std::move(request)));
+    const FindCoordinatorResponse& found = response.message;
+    FindCoordinatorResponse::Coordinator node;
+    if (response.version >= 4 && !found.coordinators.empty()) {
+      node = found.coordinators.front();
     } else {
-      at.node_id = found.node_id;
-      at.host = found.host;
-      at.port = found.port;
-      at.error_code = found.error_code;
-      at.error_message = found.error_message;
+      node.node_id = found.node_id;
+      node.host = found.host;
+      node.port = found.port;
+      node.error_code = found.error_code;
+      node.error_message = found.error_message;
     }
-    if (at.error_code == ErrorCode::none) {
-      addresses_[at.node_id] = {at.host, static_cast<uint16_t>(at.port)};
+    if (node.error_code == ErrorCode::none) {
+      addresses_[node.node_id] = {node.host, static_cast<uint16_t>(node.port)};
       // A coordinator that has just crashed is still returned until the controller fences it.
-      auto connected = co_await broker(at.node_id);
-      if (connected) coordinators_[key] = at.node_id;
+      auto connected = co_await broker(node.node_id);
+      if (connected) coordinators_[key] = node.node_id;
       if (connected || !co_await back_off(deadline_us)) co_return connected;
       continue;
     }
-    if (!is_worth_retrying(at.error_code) || !co_await back_off(deadline_us)) {
-      const std::string_view served = key.kind == CoordinatorKey::Kind::group ? "group" : "transactional id";
-      co_return fail(server_error(at.error_code, fmt::format("cannot find the coordinator for {} {}", served, key.id)));
+    if (!should_retry(node.error_code) || !co_await back_off(deadline_us)) {
+      const std::string_view key_type_name = key.kind == CoordinatorKey::Kind::group ? "group" : "transactional id";
+      co_return fail(
+          server_error(node.error_code, fmt::format("cannot find the coordinator for {} {}", key_type_name, key.id)));
     }
   }
 }
@@ -167,16 +169,16 @@ task<client_result<MetadataResponse>> Cluster::metadata(std::optional<std::vecto
   } else {
     request.topics.reset();
   }
-  MOLDAU_CO_TRY(auto reply, co_await call_any<MetadataResponse>(std::move(request)));
-  learn(reply.message);
-  co_return std::move(reply.message);
+  MOLDAU_CO_TRY(auto response, co_await call_any<MetadataResponse>(std::move(request)));
+  update_brokers(response.message);
+  co_return std::move(response.message);
 }
 
-void Cluster::learn(const MetadataResponse& response) {
+void Cluster::update_brokers(const MetadataResponse& response) {
   for (const auto& broker : response.brokers) {
     const runtime::Address address{broker.host, static_cast<uint16_t>(broker.port)};
-    const auto known = addresses_.find(broker.node_id);
-    if (known != addresses_.end() && known->second == address) continue;
+    const auto cached = addresses_.find(broker.node_id);
+    if (cached != addresses_.end() && cached->second == address) continue;
     if (const auto old = brokers_.find(broker.node_id); old != brokers_.end()) {
       old->second->close();
       brokers_.erase(old);
@@ -185,12 +187,12 @@ void Cluster::learn(const MetadataResponse& response) {
   }
 }
 
-static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse::MetadataResponseTopic answer) {
+static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse::MetadataResponseTopic raw) {
   // Apache Kafka does not flag Moldau's own internal topics as internal.
-  const bool is_internal = answer.is_internal || protocol::is_internal_topic(name);
-  TopicMetadata topic{.name = std::move(name), .id = answer.topic_id, .is_internal = is_internal};
-  topic.partitions.resize(answer.partitions.size());
-  for (auto& partition : answer.partitions) {
+  const bool is_internal = raw.is_internal || protocol::is_internal_topic(name);
+  TopicMetadata topic{.name = std::move(name), .id = raw.topic_id, .is_internal = is_internal};
+  topic.partitions.resize(raw.partitions.size());
+  for (auto& partition : raw.partitions) {
     if (partition.partition_index < 0 || std::cmp_greater_equal(partition.partition_index, topic.partitions.size())) {
       return fail(
           Error{.kind = Error::Kind::malformed,
@@ -210,17 +212,17 @@ static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse:
 task<client_result<std::vector<TopicMetadata>>> Cluster::all_topics() {
   MOLDAU_CO_TRY(auto response, co_await metadata(std::nullopt));
   std::vector<TopicMetadata> topics;
-  for (auto& answer : response.topics) {
-    if (!answer.name) continue;
-    std::string name = *answer.name;
-    MOLDAU_CO_TRY(TopicMetadata topic, topic_of(std::move(name), std::move(answer)));
+  for (auto& raw : response.topics) {
+    if (!raw.name) continue;
+    std::string name = *raw.name;
+    MOLDAU_CO_TRY(TopicMetadata topic, topic_of(std::move(name), std::move(raw)));
     topics.push_back(std::move(topic));
   }
   std::ranges::sort(topics, {}, &TopicMetadata::name);
   co_return topics;
 }
 
-void Cluster::remember(const std::vector<TopicMetadata>& topics) {
+void Cluster::cache_topics(const std::vector<TopicMetadata>& topics) {
   for (const TopicMetadata& topic : topics) topics_[topic.name] = std::make_shared<const TopicMetadata>(topic);
 }
 
@@ -235,36 +237,37 @@ TopicPtr Cluster::with_newest_leaders(TopicMetadata topic) {
   return seen = std::make_shared<const TopicMetadata>(std::move(topic));
 }
 
-task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_create, bool waits) {
-  if (const auto known = topics_.find(name); known != topics_.end()) co_return known->second;
+task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_create, bool wait_for_leaders) {
+  if (const auto cached = topics_.find(name); cached != topics_.end()) co_return cached->second;
   const int64_t deadline_us = retry_deadline_us();
   while (true) {
     MetadataRequest request;
     request.allow_auto_topic_creation = allow_auto_create;
     request.topics.emplace().emplace_back().name = name;
-    MOLDAU_CO_TRY(auto reply, co_await call_any<MetadataResponse>(std::move(request)));
-    learn(reply.message);
-    if (reply.message.topics.empty()) {
+    MOLDAU_CO_TRY(auto response, co_await call_any<MetadataResponse>(std::move(request)));
+    update_brokers(response.message);
+    if (response.message.topics.empty()) {
       co_return fail(Error{.kind = Error::Kind::malformed,
                            .message = fmt::format("the Metadata response has no entry for topic {}", name)});
     }
-    auto& answer = reply.message.topics.front();
-    const ErrorCode code = answer.error_code;
-    MOLDAU_CO_TRY(TopicMetadata told, topic_of(name, std::move(answer)));
-    const TopicPtr topic = code == ErrorCode::none ? with_newest_leaders(std::move(told)) : nullptr;
+    auto& raw = response.message.topics.front();
+    const ErrorCode code = raw.error_code;
+    MOLDAU_CO_TRY(TopicMetadata latest, topic_of(name, std::move(raw)));
+    const TopicPtr topic = code == ErrorCode::none ? with_newest_leaders(std::move(latest)) : nullptr;
     const auto has_leader = [](const PartitionMetadata& partition) { return partition.leader_id >= 0; };
-    if (topic && (!waits || std::ranges::all_of(topic->partitions, has_leader))) co_return topics_[name] = topic;
+    if (topic && (!wait_for_leaders || std::ranges::all_of(topic->partitions, has_leader)))
+      co_return topics_[name] = topic;
     const bool may_appear = code == ErrorCode::unknown_topic_or_partition && allow_auto_create;
-    const bool may_pass = code == ErrorCode::none || is_worth_retrying(code) || may_appear;
-    if (may_pass && co_await back_off(deadline_us)) continue;
+    const bool is_retriable = code == ErrorCode::none || should_retry(code) || may_appear;
+    if (is_retriable && co_await back_off(deadline_us)) continue;
     // Some partition is still leaderless; the caller can see which.
     if (topic) co_return topic;
     co_return fail(server_error(code, fmt::format("topic {}", name)));
   }
 }
 
-void Cluster::give_up() {
-  has_given_up_ = true;
+void Cluster::cancel() {
+  is_canceled_ = true;
   close_connections();
 }
 

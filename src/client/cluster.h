@@ -45,7 +45,7 @@ struct CoordinatorKey {
   enum class Kind : int8_t { group = 0, transaction = 1 };  // as in FindCoordinator
 
   CoordinatorKey(std::string group_id) : id(std::move(group_id)) {}  // NOLINT: a group's id is its key
-  CoordinatorKey(Kind which, std::string its_id) : kind(which), id(std::move(its_id)) {}
+  CoordinatorKey(Kind key_kind, std::string key_id) : kind(key_kind), id(std::move(key_id)) {}
 
   Kind kind = Kind::group;
   std::string id;
@@ -72,15 +72,15 @@ class Cluster {
   // Returns a topic's metadata, fetching it if it is not cached. Waits up to the retry timeout for every partition to
   // have a leader. `allow_auto_create` asks the broker to create the topic, if auto.create.topics.enable allows it, and
   // waits for it. Without `wait_for_leaders`, the current metadata is returned and cached even if leaders are missing.
-  task<client_result<TopicPtr>> topic(std::string name, bool allow_auto_create = false, bool waits = true);
+  task<client_result<TopicPtr>> topic(std::string name, bool allow_auto_create = false, bool wait_for_leaders = true);
   // Fetches current metadata for the given topics, or for all topics if null.
   task<client_result<protocol::MetadataResponse>> metadata(std::optional<std::vector<std::string>> topics);
   // Current metadata for all topics, sorted by name. Partitions may be leaderless.
   task<client_result<std::vector<TopicMetadata>>> all_topics();
   // Caches these topics, even with leaderless partitions, so that topic() returns them until they are invalidated.
-  void remember(const std::vector<TopicMetadata>& topics);
-  void forget_topic(const std::string& name) { topics_.erase(name); }
-  void forget_coordinator(const CoordinatorKey& key) { coordinators_.erase(key); }
+  void cache_topics(const std::vector<TopicMetadata>& topics);
+  void invalidate_topic(const std::string& name) { topics_.erase(name); }
+  void invalidate_coordinator(const CoordinatorKey& key) { coordinators_.erase(key); }
 
   // Sends a request to any broker, and retries until the retry timeout if the connection is lost. Error codes in the
   // response are left to the caller.
@@ -95,14 +95,14 @@ class Cluster {
   template <class Response, class CodeOf>
   Call<Response> call_coordinator(CoordinatorKey key, AnyRequest request, CodeOf code_of,
                                   int16_t max_version = INT16_MAX, int64_t extra_timeout_ms = 0) {
-    const auto code_of_answer = [code_of](const Answer& answer) {
+    const auto code_of_raw = [code_of](const RawResponse& raw) {
       Response response;
-      protocol::Reader reader(answer.body());
-      read(reader, response, answer.version);
+      protocol::Reader reader(raw.body());
+      read(reader, response, raw.version);
       return reader.failed() ? protocol::ErrorCode::none : code_of(response);
     };
     return Call<Response>(
-        exchange_with_coordinator(std::move(key), std::move(request), code_of_answer, max_version, extra_timeout_ms));
+        exchange_with_coordinator(std::move(key), std::move(request), code_of_raw, max_version, extra_timeout_ms));
   }
 
   [[nodiscard]] runtime::Environment& environment() { return environment_; }
@@ -113,17 +113,17 @@ class Cluster {
   task<bool> back_off(int64_t deadline_us);
 
   // Closes all connections and disables reconnects and retries, so that every pending call completes promptly.
-  void give_up();
+  void cancel();
   // Closes every connection and waits for the reader tasks.
   task<void> close();
 
  private:
-  task<client_result<Answer>> exchange_with_any(AnyRequest request, int64_t extra_timeout_ms);
-  task<client_result<Answer>> exchange_with_coordinator(CoordinatorKey key, AnyRequest request,
-                                                        std::function<protocol::ErrorCode(const Answer&)> code_of,
-                                                        int16_t max_version, int64_t extra_timeout_ms);
+  task<client_result<RawResponse>> exchange_with_any(AnyRequest request, int64_t extra_timeout_ms);
+  task<client_result<RawResponse>> exchange_with_coordinator(
+      CoordinatorKey key, AnyRequest request, std::function<protocol::ErrorCode(const RawResponse&)> code_of,
+      int16_t max_version, int64_t extra_timeout_ms);
   task<client_result<BrokerPtr>> connect(runtime::Address address);
-  void learn(const protocol::MetadataResponse& response);
+  void update_brokers(const protocol::MetadataResponse& response);
   TopicPtr with_newest_leaders(TopicMetadata topic);
   void close_connections();
 
@@ -136,8 +136,8 @@ class Cluster {
   std::map<std::string, TopicPtr> topics_;
   std::map<std::string, TopicPtr> last_seen_;  // includes invalidated topics
   std::map<CoordinatorKey, int32_t> coordinators_;
-  runtime::Mutex connecting_;
-  bool has_given_up_ = false;
+  runtime::Mutex connect_mutex_;
+  bool is_canceled_ = false;
 };
 
 }  // namespace moldau::client

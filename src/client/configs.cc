@@ -20,9 +20,9 @@ constexpr int8_t topic_type = 2;
 constexpr int8_t broker_type = 4;
 constexpr int8_t group_type = 32;
 
-ConfigEntries entries_of(DescribeConfigsResponse::DescribeConfigsResult& described) {
+ConfigEntries entries_of(DescribeConfigsResponse::DescribeConfigsResult& resource) {
   ConfigEntries entries;
-  for (auto& config : described.configs)
+  for (auto& config : resource.configs)
     entries[config.name] = {.name = config.name,
                             .value = std::move(config.value),
                             .source = static_cast<ConfigEntry::Source>(config.config_source),
@@ -39,11 +39,11 @@ protocol::IncrementalAlterConfigsRequest request_for(int8_t type, std::string na
                                                      bool is_dry_run) {
   protocol::IncrementalAlterConfigsRequest request;
   request.validate_only = is_dry_run;
-  auto& wanted = request.resources.emplace_back();
-  wanted.resource_type = type;
-  wanted.resource_name = std::move(name);
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = type;
+  resource.resource_name = std::move(name);
   for (ConfigChange& change : changes) {
-    auto& config = wanted.configs.emplace_back();
+    auto& config = resource.configs.emplace_back();
     config.name = std::move(change.name);
     config.config_operation = change.value ? 0 : 1;  // SET or DELETE
     config.value = std::move(change.value);
@@ -62,36 +62,36 @@ client_result<> outcome_of(const protocol::IncrementalAlterConfigsResponse& resp
 task<client_result<std::map<std::string, ConfigEntries>>> configs_of(Cluster& cluster, int8_t type,
                                                                      std::vector<std::string> resources,
                                                                      std::vector<std::string> names,
-                                                                     std::vector<std::string>* refused) {
+                                                                     std::vector<std::string>* rejected) {
   std::map<std::string, ConfigEntries> configs;
   if (resources.empty()) co_return configs;
   protocol::DescribeConfigsRequest request;
   for (std::string& name : resources)
     request.resources.push_back({.resource_type = type, .resource_name = std::move(name), .configuration_keys = names});
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_any<DescribeConfigsResponse>(std::move(request)));
-  for (auto& described : reply.message.results) {
-    if (described.error_code == ErrorCode::unknown_topic_or_partition) continue;
-    if (described.error_code != ErrorCode::none && refused != nullptr) {
-      refused->push_back(described.resource_name);
+  MOLDAU_CO_TRY(auto response, co_await cluster.call_any<DescribeConfigsResponse>(std::move(request)));
+  for (auto& resource : response.message.results) {
+    if (resource.error_code == ErrorCode::unknown_topic_or_partition) continue;
+    if (resource.error_code != ErrorCode::none && rejected != nullptr) {
+      rejected->push_back(resource.resource_name);
       continue;
     }
-    if (described.error_code != ErrorCode::none)
-      co_return fail(server_error(
-          described.error_code,
-          fmt::format("settings of {} {}", type == topic_type ? "topic" : "group", described.resource_name),
-          described.error_message.value_or("")));
-    configs[described.resource_name] = entries_of(described);
+    if (resource.error_code != ErrorCode::none)
+      co_return fail(
+          server_error(resource.error_code,
+                       fmt::format("settings of {} {}", type == topic_type ? "topic" : "group", resource.resource_name),
+                       resource.error_message.value_or("")));
+    configs[resource.resource_name] = entries_of(resource);
   }
   co_return configs;
 }
 
-task<client_result<BrokerPtr>> broker_to_ask(Cluster& cluster, std::optional<int32_t> broker_id) {
+task<client_result<BrokerPtr>> config_broker(Cluster& cluster, std::optional<int32_t> broker_id) {
   return broker_id ? cluster.broker(*broker_id) : cluster.any_broker();
 }
 
 }  // namespace
 
-std::optional<int64_t> number_in(const ConfigEntries& entries, const std::string& name) {
+std::optional<int64_t> config_as_number(const ConfigEntries& entries, const std::string& name) {
   const auto entry = entries.find(name);
   if (entry == entries.end() || !entry->second.value) return std::nullopt;
   const std::string& text = *entry->second.value;
@@ -100,36 +100,36 @@ std::optional<int64_t> number_in(const ConfigEntries& entries, const std::string
   return error == std::errc{} && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
 }
 
-task<client_result<std::map<std::string, ConfigEntries>>> configs_of_topics(Cluster& cluster,
-                                                                            std::vector<std::string> topics,
-                                                                            std::vector<std::string> names,
-                                                                            std::vector<std::string>* refused) {
-  return configs_of(cluster, topic_type, std::move(topics), std::move(names), refused);
+task<client_result<std::map<std::string, ConfigEntries>>> describe_topic_configs(Cluster& cluster,
+                                                                                 std::vector<std::string> topics,
+                                                                                 std::vector<std::string> names,
+                                                                                 std::vector<std::string>* rejected) {
+  return configs_of(cluster, topic_type, std::move(topics), std::move(names), rejected);
 }
 
-task<client_result<std::map<std::string, ConfigEntries>>> configs_of_groups(Cluster& cluster,
-                                                                            std::vector<std::string> groups,
-                                                                            std::vector<std::string> names,
-                                                                            std::vector<std::string>* refused) {
-  return configs_of(cluster, group_type, std::move(groups), std::move(names), refused);
+task<client_result<std::map<std::string, ConfigEntries>>> describe_group_configs(Cluster& cluster,
+                                                                                 std::vector<std::string> groups,
+                                                                                 std::vector<std::string> names,
+                                                                                 std::vector<std::string>* rejected) {
+  return configs_of(cluster, group_type, std::move(groups), std::move(names), rejected);
 }
 
-task<client_result<ConfigEntries>> configs_of_group(Cluster& cluster, std::string group) {
-  MOLDAU_CO_TRY(auto configs, co_await configs_of_groups(cluster, {group}, {}));
+task<client_result<ConfigEntries>> fetch_group_config(Cluster& cluster, std::string group) {
+  MOLDAU_CO_TRY(auto configs, co_await describe_group_configs(cluster, {group}, {}));
   co_return std::move(configs[group]);
 }
 
-task<client_result<ConfigEntries>> configs_of_broker(Cluster& cluster, std::optional<int32_t> broker_id,
-                                                     std::optional<std::vector<std::string>> names) {
+task<client_result<ConfigEntries>> describe_broker_configs(Cluster& cluster, std::optional<int32_t> broker_id,
+                                                           std::optional<std::vector<std::string>> names) {
   protocol::DescribeConfigsRequest request;
   request.resources.push_back(
       {.resource_type = broker_type, .resource_name = name_of(broker_id), .configuration_keys = std::move(names)});
-  MOLDAU_CO_TRY(const BrokerPtr broker, co_await broker_to_ask(cluster, broker_id));
-  MOLDAU_CO_TRY(auto reply, co_await broker->call<DescribeConfigsResponse>(std::move(request)));
-  if (reply.message.results.empty())
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await config_broker(cluster, broker_id));
+  MOLDAU_CO_TRY(auto response, co_await broker->call<DescribeConfigsResponse>(std::move(request)));
+  if (response.message.results.empty())
     co_return fail(
         Error{.kind = Error::Kind::malformed, .message = broker_label(broker_id) + ": empty DescribeConfigs response"});
-  auto& result = reply.message.results.front();
+  auto& result = response.message.results.front();
   if (result.error_code != ErrorCode::none)
     co_return fail(
         server_error(result.error_code, "settings of " + broker_label(broker_id), result.error_message.value_or("")));
@@ -138,17 +138,17 @@ task<client_result<ConfigEntries>> configs_of_broker(Cluster& cluster, std::opti
 
 task<client_result<>> alter_broker_configs(Cluster& cluster, std::optional<int32_t> broker_id,
                                            std::vector<ConfigChange> changes, bool is_dry_run) {
-  MOLDAU_CO_TRY(const BrokerPtr broker, co_await broker_to_ask(cluster, broker_id));
-  MOLDAU_CO_TRY(const auto reply, co_await broker->call<protocol::IncrementalAlterConfigsResponse>(
-                                      request_for(broker_type, name_of(broker_id), std::move(changes), is_dry_run)));
-  co_return outcome_of(reply.message, broker_label(broker_id));
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await config_broker(cluster, broker_id));
+  MOLDAU_CO_TRY(const auto response, co_await broker->call<protocol::IncrementalAlterConfigsResponse>(
+                                         request_for(broker_type, name_of(broker_id), std::move(changes), is_dry_run)));
+  co_return outcome_of(response.message, broker_label(broker_id));
 }
 
 task<client_result<>> alter_group_configs(Cluster& cluster, std::string group, std::vector<ConfigChange> changes,
                                           bool is_dry_run) {
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::IncrementalAlterConfigsResponse>(
-                                      request_for(group_type, group, std::move(changes), is_dry_run)));
-  auto outcome = outcome_of(reply.message, "group " + group);
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::IncrementalAlterConfigsResponse>(
+                                         request_for(group_type, group, std::move(changes), is_dry_run)));
+  auto outcome = outcome_of(response.message, "group " + group);
   if (!outcome && outcome.error().code == ErrorCode::invalid_config)
     outcome.error().advice = "Group configs are listed on the configuration page of the manual";
   co_return outcome;

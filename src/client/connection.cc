@@ -45,10 +45,11 @@ Error connect_error(const std::string& address, const runtime::IoError& error) {
 }
 
 // Identifies a service other than a plaintext broker listener from the first bytes it sends. Empty if unknown.
-std::string_view stranger(std::string_view said) {
-  if (said.starts_with("HTTP") || said.starts_with("<!") || said.starts_with("<h")) return "an HTTP server";
-  if (said.starts_with("SSH-")) return "an SSH server";
-  if (said.starts_with("\x15\x03")) return "a TLS port";  // a TLS alert record
+std::string_view identify_service(std::string_view first_bytes) {
+  if (first_bytes.starts_with("HTTP") || first_bytes.starts_with("<!") || first_bytes.starts_with("<h"))
+    return "an HTTP server";
+  if (first_bytes.starts_with("SSH-")) return "an SSH server";
+  if (first_bytes.starts_with("\x15\x03")) return "a TLS port";  // a TLS alert record
   return {};
 }
 
@@ -82,25 +83,25 @@ task<client_result<std::unique_ptr<tls::Connection>>> start_tls(const tls::Conte
                                                                 const ConnectionOptions& options) {
   std::unique_ptr<tls::Connection> encrypted = context.wrap(std::move(connection), address.host);
   runtime::Shard& shard = runtime::Shard::current();
-  bool is_too_slow = false;
+  bool has_timed_out = false;
   const runtime::TimerId timer = shard.call_at(shard.now_us() + options.connect_timeout_ms * 1000, [&] {
-    is_too_slow = true;
+    has_timed_out = true;
     encrypted->close();
   });
   const auto done = co_await encrypted->handshake();
   shard.cancel(timer);
   if (done) co_return std::move(encrypted);
-  const std::string& problem = encrypted->problem();
+  const std::string& problem = encrypted->failure_reason();
   co_return fail(Error{.kind = Error::Kind::cannot_connect,
                        .message = fmt::format("cannot connect to {} with TLS: {}", address.to_string(),
-                                              is_too_slow        ? "the handshake timed out"
+                                              has_timed_out      ? "the handshake timed out"
                                               : !problem.empty() ? problem
                                                                  : done.error().message())});
 }
 
-Error refused_after_tls(const std::string& address, const tls::Connection& connection, Error error) {
-  if (!connection.problem().empty())
-    error.message = fmt::format("cannot connect to {} with TLS: {}", address, connection.problem());
+Error error_after_tls(const std::string& address, const tls::Connection& connection, Error error) {
+  if (!connection.failure_reason().empty())
+    error.message = fmt::format("cannot connect to {} with TLS: {}", address, connection.failure_reason());
   else if (error.kind == Error::Kind::disconnected)
     error.message = fmt::format("{} closed the connection after the TLS handshake", address);
   else
@@ -121,43 +122,44 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
   const tls::Connection* encrypted = nullptr;
   if (options.security != nullptr && options.security->tls != nullptr) {
     auto wrapped = co_await start_tls(*options.security->tls, std::move(*connected), address, options);
-    if (!wrapped) co_return fail(co_await explain_refusal(environment, address, options, std::move(wrapped).error()));
+    if (!wrapped)
+      co_return fail(co_await diagnose_rejection(environment, address, options, std::move(wrapped).error()));
     encrypted = wrapped->get();
     *connected = *std::move(wrapped);
   }
   auto self = std::make_shared<BrokerConnection>(std::move(*connected), std::move(options));
   self->peer_ = address;
   self->address_ = address.to_string();
-  scope.spawn(self->read_answers());
-  if (auto agreed = co_await self->negotiate(); !agreed) {
+  scope.spawn(self->read_responses());
+  if (auto negotiated = co_await self->negotiate(); !negotiated) {
     self->close();
     // With TLS 1.3, the server verifies the client certificate after the client has already started sending data.
-    Error refused = encrypted != nullptr ? refused_after_tls(self->address_, *encrypted, std::move(agreed).error())
-                                         : not_a_broker(self->address_, std::move(agreed).error());
-    co_return fail(co_await explain_refusal(environment, std::move(address), self->options_, std::move(refused)));
+    Error error = encrypted != nullptr ? error_after_tls(self->address_, *encrypted, std::move(negotiated).error())
+                                       : not_a_broker(self->address_, std::move(negotiated).error());
+    co_return fail(co_await diagnose_rejection(environment, std::move(address), self->options_, std::move(error)));
   }
   if (self->options_.security != nullptr && self->options_.security->credentials != nullptr) {
     const auto lifetime_ms =
-        co_await log_in(*self, environment, *self->options_.security->credentials, std::move(address.host));
+        co_await authenticate(*self, environment, *self->options_.security->credentials, std::move(address.host));
     if (!lifetime_ms) {
       self->close();
       co_return fail(lifetime_ms.error());
     }
-    if (*lifetime_ms > 0) self->limit_login(*lifetime_ms);
+    if (*lifetime_ms > 0) self->schedule_session_expiry(*lifetime_ms);
   }
   co_return self;
 }
 
 // Closes the connection before its SASL session expires; the owner then opens and authenticates a new one. This is
 // simpler than reauthentication (KIP-368), at the cost of one handshake per session.
-void BrokerConnection::limit_login(int64_t lifetime_ms) {
+void BrokerConnection::schedule_session_expiry(int64_t lifetime_ms) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t now_us = shard.now_us();
   const int64_t end_us = now_us + lifetime_ms * 950;  // leaves a margin before the session really expires
-  login_timer_ = shard.call_at(now_us + lifetime_ms * 800, [this, end_us] {
-    is_login_ending_ = true;
-    login_timer_ = runtime::Shard::current().call_at(end_us, [this] {
-      login_timer_ = runtime::no_timer;
+  session_timer_ = shard.call_at(now_us + lifetime_ms * 800, [this, end_us] {
+    is_session_expiring_ = true;
+    session_timer_ = runtime::Shard::current().call_at(end_us, [this] {
+      session_timer_ = runtime::no_timer;
       close();
     });
     if (in_flight_.empty()) close();
@@ -169,23 +171,24 @@ BrokerConnection::BrokerConnection(std::unique_ptr<runtime::Connection> connecti
 BrokerConnection::~BrokerConnection() = default;
 
 client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange ours, int16_t max_version) const {
-  const auto offered = offered_.find(static_cast<int16_t>(key));
+  const auto supported = supported_versions_.find(static_cast<int16_t>(key));
   const std::string_view name = protocol::api_info(key).name;
-  if (offered == offered_.end()) {
+  if (supported == supported_versions_.end()) {
     return fail(Error{.kind = Error::Kind::unsupported,
                       .code = ErrorCode::unsupported_version,
                       .message = fmt::format("the broker at {} does not support {}", address_, name),
                       .advice = "List the supported APIs with: moldau api-versions"});
   }
-  const int16_t low = std::max(ours.min, offered->second.min);
-  const int16_t high = std::min({ours.max, offered->second.max, max_version});
+  const int16_t low = std::max(ours.min, supported->second.min);
+  const int16_t high = std::min({ours.max, supported->second.max, max_version});
   if (low > high) {
-    return fail(Error{.kind = Error::Kind::unsupported,
-                      .code = ErrorCode::unsupported_version,
-                      .message = fmt::format(
-                          "the broker at {} supports {} versions {} to {}, but this client supports {} to {}", address_,
-                          name, offered->second.min, offered->second.max, ours.min, std::min(ours.max, max_version)),
-                      .advice = "Use a version of this program that is compatible with the broker"});
+    return fail(Error{
+        .kind = Error::Kind::unsupported,
+        .code = ErrorCode::unsupported_version,
+        .message =
+            fmt::format("the broker at {} supports {} versions {} to {}, but this client supports {} to {}", address_,
+                        name, supported->second.min, supported->second.max, ours.min, std::min(ours.max, max_version)),
+        .advice = "Use a version of this program that is compatible with the broker"});
   }
   return high;
 }
@@ -208,7 +211,7 @@ client_result<Bytes> BrokerConnection::request_frame(const AnyRequest& request, 
   return writer.take();
 }
 
-ByteView Answer::body() const {
+ByteView RawResponse::body() const {
   protocol::Reader reader(frame);
   reader.int32();
   if (protocol::api_info(key).response_header_version(version) >= 1) {
@@ -218,20 +221,23 @@ ByteView Answer::body() const {
   return reader.failed() ? ByteView{} : reader.take(reader.remaining());
 }
 
-void Answer::pause(int32_t duration_ms) const {
+void RawResponse::throttle(int32_t duration_ms) const {
   const int64_t end_us = runtime::Shard::current().now_us() + int64_t{duration_ms} * 1000;
-  from->paused_until_us_ = std::max(from->paused_until_us_, end_us);
+  connection->throttled_until_us_ = std::max(connection->throttled_until_us_, end_us);
 }
 
-Error Answer::not_understood(const protocol::DecodeError& error) const { return from->not_understood(key, error); }
+Error RawResponse::on_decode_error(const protocol::DecodeError& error) const {
+  return connection->on_decode_error(key, error);
+}
 
-task<client_result<Answer>> BrokerConnection::exchange(AnyRequest request, int64_t extra_timeout_ms,
-                                                       int16_t max_version) {
+task<client_result<RawResponse>> BrokerConnection::exchange(AnyRequest request, int64_t extra_timeout_ms,
+                                                            int16_t max_version) {
   MOLDAU_CO_TRY(const int16_t version, choose_version(request.key, request.versions, max_version));
-  MOLDAU_CO_TRY(Bytes sent, request_frame(request, version));
-  MOLDAU_CO_TRY(Bytes frame, co_await exchange_frame(std::move(sent), extra_timeout_ms));
-  has_served_ = true;
-  co_return Answer{.key = request.key, .version = version, .frame = std::move(frame), .from = shared_from_this()};
+  MOLDAU_CO_TRY(Bytes request_bytes, request_frame(request, version));
+  MOLDAU_CO_TRY(Bytes frame, co_await exchange_frame(std::move(request_bytes), extra_timeout_ms));
+  has_responded_ = true;
+  co_return RawResponse{
+      .key = request.key, .version = version, .frame = std::move(frame), .connection = shared_from_this()};
 }
 
 task<client_result<>> BrokerConnection::send_only(AnyRequest request, int16_t max_version) {
@@ -240,12 +246,12 @@ task<client_result<>> BrokerConnection::send_only(AnyRequest request, int16_t ma
   co_return co_await send(std::move(frame));
 }
 
-Error BrokerConnection::not_understood(ApiKey key, const protocol::DecodeError& error) {
+Error BrokerConnection::on_decode_error(ApiKey key, const protocol::DecodeError& error) {
   Error malformed{.kind = Error::Kind::malformed,
                   .message = fmt::format("cannot decode the {} response from {}: {}", protocol::api_info(key).name,
                                          address_, error.to_string()),
                   .advice = "Please report this, and include the broker version"};
-  break_off(malformed);
+  close_with_error(malformed);
   return malformed;
 }
 
@@ -259,16 +265,17 @@ task<client_result<>> BrokerConnection::negotiate() {
   request.client_software_version = program_version;
   int16_t version = Request::valid_versions.max;
   while (true) {
-    const int64_t less_ms = std::min<int64_t>(options_.connect_timeout_ms - options_.request_timeout_ms, 0);
-    Answer answer{.key = ApiKey::api_versions, .version = version};
-    MOLDAU_CO_TRY(Bytes sent, request_frame(request, version));
-    MOLDAU_CO_TRY(answer.frame, co_await exchange_frame(std::move(sent), less_ms));
-    const ByteView body = answer.body();
-    const bool is_refused =
+    const int64_t timeout_adjustment_ms =
+        std::min<int64_t>(options_.connect_timeout_ms - options_.request_timeout_ms, 0);
+    RawResponse raw{.key = ApiKey::api_versions, .version = version};
+    MOLDAU_CO_TRY(Bytes request_bytes, request_frame(request, version));
+    MOLDAU_CO_TRY(raw.frame, co_await exchange_frame(std::move(request_bytes), timeout_adjustment_ms));
+    const ByteView body = raw.body();
+    const bool is_unsupported =
         body.size() >= 2 && ErrorCode{load_be<int16_t>(body.data())} == ErrorCode::unsupported_version;
-    auto response = protocol::decode<Response>(body, is_refused ? int16_t{0} : version);
-    if (!response) co_return fail(not_understood(ApiKey::api_versions, response.error()));
-    if (is_refused && version > 0) {
+    auto response = protocol::decode<Response>(body, is_unsupported ? int16_t{0} : version);
+    if (!response) co_return fail(on_decode_error(ApiKey::api_versions, response.error()));
+    if (is_unsupported && version > 0) {
       int16_t next = 0;
       for (const auto& api : response->api_keys) {
         if (api.api_key == static_cast<int16_t>(ApiKey::api_versions))
@@ -280,7 +287,8 @@ task<client_result<>> BrokerConnection::negotiate() {
     if (response->error_code != ErrorCode::none)
       co_return fail(server_error(response->error_code, fmt::format("ApiVersions request to {}", address_)));
     api_versions_ = std::move(*response);
-    for (const auto& api : api_versions_.api_keys) offered_[api.api_key] = {api.min_version, api.max_version};
+    for (const auto& api : api_versions_.api_keys)
+      supported_versions_[api.api_key] = {api.min_version, api.max_version};
     co_return client_result<>{};
   }
 }
@@ -289,64 +297,66 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
   const auto self = shared_from_this();  // a caller may drop the connection while it waits
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t timeout_ms = options_.request_timeout_ms + extra_timeout_ms;
-  const int64_t begin_us = std::max(shard.now_us(), paused_until_us_);
+  const int64_t begin_us = std::max(shard.now_us(), throttled_until_us_);
   const runtime::TimerId timer = shard.call_at(begin_us + timeout_ms * 1000, [this, timeout_ms] {
-    break_off({.kind = Error::Kind::timed_out,
-               .message = fmt::format("no response from {} within {} ms", address_, timeout_ms),
-               .advice = "Check the broker's log, or increase --timeout"});
+    close_with_error({.kind = Error::Kind::timed_out,
+                      .message = fmt::format("no response from {} within {} ms", address_, timeout_ms),
+                      .advice = "Check the broker's log, or increase --timeout"});
   });
   Pending pending;
   {
-    const auto held = co_await writing_.lock();  // lock before waiting for a slot, to preserve call order
-    while (!broken_ && std::cmp_greater_equal(in_flight_.size(), options_.max_in_flight)) co_await slot_free_.wait();
-    while (!broken_ && shard.now_us() < paused_until_us_) co_await slot_free_.wait_until(paused_until_us_);
-    if (!broken_) {
+    const auto lock = co_await write_mutex_.lock();  // lock before waiting for a slot, to preserve call order
+    while (!close_error_ && std::cmp_greater_equal(in_flight_.size(), options_.max_in_flight))
+      co_await slot_free_.wait();
+    while (!close_error_ && shard.now_us() < throttled_until_us_) co_await slot_free_.wait_until(throttled_until_us_);
+    if (!close_error_) {
       pending.correlation_id = load_be<int32_t>(frame.data() + size_prefix + 4);
       in_flight_.push_back(&pending);
       const runtime::OutputPart part{.bytes = frame};
-      if (auto written = co_await connection_->write(std::span(&part, 1)); !written && !broken_) {
-        break_off({.kind = Error::Kind::disconnected,
-                   .message = fmt::format("the connection to {} was lost: {}", address_, written.error().message()),
-                   .advice = "Is the broker still running? Try again"});
+      if (auto written = co_await connection_->write(std::span(&part, 1)); !written && !close_error_) {
+        close_with_error(
+            {.kind = Error::Kind::disconnected,
+             .message = fmt::format("the connection to {} was lost: {}", address_, written.error().message()),
+             .advice = "Is the broker still running? Try again"});
       }
     } else {
-      pending.outcome = fail(*broken_);
+      pending.outcome = fail(*close_error_);
     }
   }
   while (!pending.outcome) co_await pending.done.wait();
   shard.cancel(timer);
   slot_free_.notify_one();
-  if (is_login_ending_ && in_flight_.empty()) close();
+  if (is_session_expiring_ && in_flight_.empty()) close();
   co_return std::move(*pending.outcome);
 }
 
 task<client_result<>> BrokerConnection::send(Bytes frame) {
   const auto self = shared_from_this();
-  const auto held = co_await writing_.lock();
-  while (!broken_ && runtime::Shard::current().now_us() < paused_until_us_)
-    co_await slot_free_.wait_until(paused_until_us_);
-  if (broken_) co_return fail(*broken_);
+  const auto lock = co_await write_mutex_.lock();
+  while (!close_error_ && runtime::Shard::current().now_us() < throttled_until_us_)
+    co_await slot_free_.wait_until(throttled_until_us_);
+  if (close_error_) co_return fail(*close_error_);
   const runtime::OutputPart part{.bytes = frame};
   if (auto written = co_await connection_->write(std::span(&part, 1)); !written) {
-    break_off({.kind = Error::Kind::disconnected,
-               .message = fmt::format("the connection to {} was lost: {}", address_, written.error().message()),
-               .advice = "Is the broker still running? Try again"});
-    co_return fail(*broken_);
+    close_with_error({.kind = Error::Kind::disconnected,
+                      .message = fmt::format("the connection to {} was lost: {}", address_, written.error().message()),
+                      .advice = "Is the broker still running? Try again"});
+    co_return fail(*close_error_);
   }
   co_return client_result<>{};
 }
 
-task<void> BrokerConnection::read_answers() {
+task<void> BrokerConnection::read_responses() {
   const auto self = shared_from_this();
-  while (!broken_) {
+  while (!close_error_) {
     auto frame = co_await read_frame();
     if (!frame) {
-      break_off(std::move(frame).error());
+      close_with_error(std::move(frame).error());
       break;
     }
     const auto correlation_id = load_be<int32_t>(frame->data());
     if (in_flight_.empty() || in_flight_.front()->correlation_id != correlation_id) {
-      break_off(
+      close_with_error(
           {.kind = Error::Kind::malformed,
            .message = fmt::format("{} sent a response with unexpected correlation id {}", address_, correlation_id),
            .advice = "Is this a Kafka broker? Check host and port"});
@@ -375,28 +385,28 @@ task<runtime::io_result<size_t>> BrokerConnection::read_some(MutableByteView int
 task<client_result<Bytes>> BrokerConnection::read_frame() {
   Bytes frame(size_prefix);
   size_t filled = 0;
-  size_t wanted = size_prefix;
+  size_t expected_bytes = size_prefix;
   bool is_size_known = false;
   while (true) {
-    while (filled < wanted) {
-      if (frame.size() == filled) frame.resize(std::min(wanted, filled + read_step_bytes));
-      auto got = co_await read_some(MutableByteView(frame).subspan(filled));
-      if (!got || *got == 0) {
+    while (filled < expected_bytes) {
+      if (frame.size() == filled) frame.resize(std::min(expected_bytes, filled + read_step_bytes));
+      auto bytes_read = co_await read_some(MutableByteView(frame).subspan(filled));
+      if (!bytes_read || *bytes_read == 0) {
         co_return fail(
             Error{.kind = Error::Kind::disconnected,
                   .message = fmt::format("the connection to {} was lost: {}", address_,
-                                         got ? "the broker closed it" : got.error().message()),
+                                         bytes_read ? "the broker closed it" : bytes_read.error().message()),
                   .advice = "Check that the broker is still running and see its log for the reason, then try again"});
       }
-      filled += *got;
+      filled += *bytes_read;
     }
     if (is_size_known) co_return frame;
     const auto size = load_be<int32_t>(frame.data());
     if (size < 4 || static_cast<uint32_t>(size) > options_.response_max_bytes) {
-      if (const std::string_view other = stranger(as_text(frame)); !other.empty())
+      if (const std::string_view other = identify_service(as_text(frame)); !other.empty())
         co_return fail(
             Error{.kind = Error::Kind::malformed, .message = fmt::format("{} is {}, not a broker", address_, other)});
-      if (has_served_ && size > 0)
+      if (has_responded_ && size > 0)
         co_return fail(Error{.kind = Error::Kind::malformed,
                              .code = ErrorCode::message_too_large,
                              .message = fmt::format("{} sent a response of {} bytes, and this client's limit is {}",
@@ -408,25 +418,26 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
                            .advice = "Is this a Kafka broker's plaintext port? Check host and port"});
     }
     is_size_known = true;
-    wanted = static_cast<size_t>(size);
+    expected_bytes = static_cast<size_t>(size);
     filled = 0;
-    if (has_served_) frame.reserve(wanted);  // avoids reallocation; pages are committed only when written
-    frame.resize(std::min(wanted, read_step_bytes));
+    if (has_responded_) frame.reserve(expected_bytes);  // avoids reallocation; pages are committed only when written
+    frame.resize(std::min(expected_bytes, read_step_bytes));
   }
 }
 
 void BrokerConnection::close() {
-  break_off({.kind = Error::Kind::disconnected, .message = fmt::format("the connection to {} was closed", address_)});
+  close_with_error(
+      {.kind = Error::Kind::disconnected, .message = fmt::format("the connection to {} was closed", address_)});
 }
 
-void BrokerConnection::break_off(Error error) {
-  if (broken_) return;
-  broken_ = std::move(error);
-  if (login_timer_ != runtime::no_timer)
-    runtime::Shard::current().cancel(std::exchange(login_timer_, runtime::no_timer));
+void BrokerConnection::close_with_error(Error error) {
+  if (close_error_) return;
+  close_error_ = std::move(error);
+  if (session_timer_ != runtime::no_timer)
+    runtime::Shard::current().cancel(std::exchange(session_timer_, runtime::no_timer));
   connection_->close();
   for (Pending* pending : std::exchange(in_flight_, {})) {
-    pending->outcome = fail(*broken_);
+    pending->outcome = fail(*close_error_);
     pending->done.notify_all();
   }
   slot_free_.notify_all();

@@ -36,7 +36,7 @@ struct ConnectionOptions {
   SecurityPtr security = nullptr;  // null means PLAINTEXT
   // Whether to probe for the expected security protocol when a listener rejects this client. Costs one or two extra
   // connections.
-  bool examines_refusals = false;
+  bool probe_security_protocol = false;
 };
 
 class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
@@ -56,7 +56,7 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
     return Call<Response>(exchange(std::move(request), extra_timeout_ms, max_version));
   }
   // Like call(), but returns the undecoded response.
-  task<client_result<Answer>> exchange(AnyRequest request, int64_t extra_timeout_ms, int16_t max_version);
+  task<client_result<RawResponse>> exchange(AnyRequest request, int64_t extra_timeout_ms, int16_t max_version);
 
   // Sends a request that has no response (Produce with acks=0).
   task<client_result<>> send_only(AnyRequest request, int16_t max_version = INT16_MAX);
@@ -67,49 +67,49 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
 
   // Closes the connection; pending calls fail with `disconnected`. Idempotent.
   void close();
-  [[nodiscard]] bool is_open() const { return !broken_.has_value(); }
+  [[nodiscard]] bool is_open() const { return !close_error_.has_value(); }
   [[nodiscard]] const std::string& address() const { return address_; }
   // The address passed to open(), which may contain an unresolved host name.
   [[nodiscard]] const runtime::Address& peer() const { return peer_; }
   [[nodiscard]] bool uses_tls() const { return options_.security != nullptr && options_.security->tls != nullptr; }
   // Whether the broker has responded to any request besides the initial ApiVersions, which needs no authentication.
-  [[nodiscard]] bool has_served() const { return has_served_; }
+  [[nodiscard]] bool has_responded() const { return has_responded_; }
   // The broker's ApiVersions response.
   [[nodiscard]] const protocol::ApiVersionsResponse& api_versions() const { return api_versions_; }
 
  private:
   struct Pending;  // a call awaiting its response; stored in that call's coroutine frame
 
-  friend Answer;
+  friend RawResponse;
   client_result<Bytes> request_frame(const AnyRequest& request, int16_t version);
-  Error not_understood(protocol::ApiKey key, const protocol::DecodeError& error);
+  Error on_decode_error(protocol::ApiKey key, const protocol::DecodeError& error);
 
   task<client_result<>> negotiate();
   task<client_result<Bytes>> exchange_frame(Bytes frame, int64_t extra_timeout_ms);
   task<client_result<>> send(Bytes frame);
-  task<void> read_answers();
+  task<void> read_responses();
   task<client_result<Bytes>> read_frame();
   task<runtime::io_result<size_t>> read_some(MutableByteView into);
-  void break_off(Error error);
-  void limit_login(int64_t lifetime_ms);
+  void close_with_error(Error error);
+  void schedule_session_expiry(int64_t lifetime_ms);
 
   std::unique_ptr<runtime::Connection> connection_;
   ConnectionOptions options_;
   runtime::Address peer_;
   std::string address_;  // `peer_` as a string
   protocol::ApiVersionsResponse api_versions_;
-  std::map<int16_t, protocol::VersionRange> offered_;
+  std::map<int16_t, protocol::VersionRange> supported_versions_;
   Bytes input_ = Bytes(8 << 10);
   ByteView unread_;  // the unread part of `input_`
   int32_t next_correlation_id_ = 0;
   std::deque<Pending*> in_flight_;  // in send order
   runtime::Signal slot_free_;
-  runtime::Mutex writing_;
-  std::optional<Error> broken_;  // set once the connection is closed
-  int64_t paused_until_us_ = 0;
-  bool has_served_ = false;
-  bool is_login_ending_ = false;
-  runtime::TimerId login_timer_ = runtime::no_timer;
+  runtime::Mutex write_mutex_;
+  std::optional<Error> close_error_;  // set once the connection is closed
+  int64_t throttled_until_us_ = 0;
+  bool has_responded_ = false;
+  bool is_session_expiring_ = false;
+  runtime::TimerId session_timer_ = runtime::no_timer;
 };
 
 }  // namespace moldau::client

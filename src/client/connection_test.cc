@@ -27,15 +27,15 @@ HeartbeatRequest heartbeat(std::string group = "g") {
 ScriptedConnection::Handler after_handshake(ScriptedConnection::Handler next) {
   return [next = std::move(next)](ScriptedConnection& connection, const ScriptedRequest& request) {
     if (request.key == ApiKey::api_versions)
-      connection.answer(request, all_api_versions());
+      connection.respond(request, all_api_versions());
     else
       next(connection, request);
   };
 }
 
 // Opens a connection to the scripted broker, passes it to `use`, and closes it.
-using Use = std::function<task<void>(std::shared_ptr<BrokerConnection>)>;
-task<void> with_connection(ScriptedEnvironment& environment, ConnectionOptions options, const Use& use) {
+using ConnectionCallback = std::function<task<void>(std::shared_ptr<BrokerConnection>)>;
+task<void> with_connection(ScriptedEnvironment& environment, ConnectionOptions options, const ConnectionCallback& use) {
   runtime::Scope scope;
   auto opened = co_await BrokerConnection::open(environment, scope, {"script", 9092}, options);
   EXPECT_TRUE(opened) << (opened ? "" : opened.error().to_string());
@@ -45,7 +45,7 @@ task<void> with_connection(ScriptedEnvironment& environment, ConnectionOptions o
   }
   co_await scope.join();
 }
-void run(ScriptedConnection::Handler handler, ConnectionOptions options, Use use) {
+void run(ScriptedConnection::Handler handler, ConnectionOptions options, ConnectionCallback use) {
   ScriptedEnvironment environment(std::move(handler));
   environment.run([&]() -> task<void> { return with_connection(environment, options, use); });
 }
@@ -56,29 +56,30 @@ task<void> expect_version(std::shared_ptr<BrokerConnection> connection, ApiKey k
   co_return;
 }
 
-task<void> expect_refused(ScriptedEnvironment& environment, ConnectionOptions options, Error& error) {
+task<void> expect_open_failure(ScriptedEnvironment& environment, ConnectionOptions options, Error& error) {
   runtime::Scope scope;
   auto opened = co_await BrokerConnection::open(environment, scope, {"script", 9092}, options);
   EXPECT_FALSE(opened);
   if (!opened) error = opened.error();
   co_await scope.join();
 }
-Error refusal(ScriptedConnection::Handler handler, ConnectionOptions options = {}) {
+Error open_error(ScriptedConnection::Handler handler, ConnectionOptions options = {}) {
   ScriptedEnvironment environment(std::move(handler));
   Error error;
-  environment.run([&]() -> task<void> { return expect_refused(environment, options, error); });
+  environment.run([&]() -> task<void> { return expect_open_failure(environment, options, error); });
   return error;
 }
 
 TEST(BrokerConnection, identifies_services_that_are_not_brokers) {
-  for (const auto& [said, expected] :
+  for (const auto& [greeting, expected] :
        {std::pair("HTTP/1.1 400 Bad Request\r\n\r\n", "script:9092 is an HTTP server, not a broker"),
         std::pair("<!DOCTYPE html>", "script:9092 is an HTTP server, not a broker"),
         std::pair("SSH-2.0-OpenSSH_9.2p1\r\n", "script:9092 is an SSH server, not a broker"),
         std::pair("\x15\x03\x03\x02", "script:9092 is a TLS port, not a broker"),
         std::pair("220 mail ESMTP\r\n", "script:9092 sent a frame of")}) {
-    const Error error =
-        refusal([said](ScriptedConnection& connection, const ScriptedRequest&) { connection.say(as_bytes(said)); });
+    const Error error = open_error([greeting](ScriptedConnection& connection, const ScriptedRequest&) {
+      connection.send_raw(as_bytes(greeting));
+    });
     EXPECT_EQ(error.kind, Error::Kind::cannot_connect);
     EXPECT_THAT(error.message, HasSubstr(expected));
     EXPECT_THAT(error.advice, HasSubstr("check host and port"));
@@ -86,15 +87,15 @@ TEST(BrokerConnection, identifies_services_that_are_not_brokers) {
 }
 
 TEST(BrokerConnection, suggests_tls_when_peer_closes_without_responding) {
-  const Error error = refusal([](ScriptedConnection& connection, const ScriptedRequest&) { connection.end(); });
+  const Error error = open_error([](ScriptedConnection& connection, const ScriptedRequest&) { connection.end(); });
   EXPECT_EQ(error.kind, Error::Kind::cannot_connect);
   EXPECT_THAT(error.message, HasSubstr("script:9092 closed the connection"));
   EXPECT_THAT(error.advice, HasSubstr("TLS"));
 }
 
 TEST(BrokerConnection, applies_connect_timeout_to_silent_port) {
-  const Error error = refusal([](ScriptedConnection&, const ScriptedRequest&) {},
-                              {.connect_timeout_ms = 20, .request_timeout_ms = 600'000});
+  const Error error = open_error([](ScriptedConnection&, const ScriptedRequest&) {},
+                                 {.connect_timeout_ms = 20, .request_timeout_ms = 600'000});
   EXPECT_EQ(error.kind, Error::Kind::timed_out);
   EXPECT_THAT(error.message, HasSubstr("no response from script:9092 within 20 ms"));
   EXPECT_THAT(error.advice, HasSubstr("does not respond like a broker"));
@@ -106,14 +107,14 @@ TEST(BrokerConnection, downgrades_api_versions_request_for_old_broker) {
       [&tried](ScriptedConnection& connection, const ScriptedRequest& request) {
         tried.push_back(request.version);
         protocol::ApiVersionsResponse response;
-        auto& own = response.api_keys.emplace_back();
-        own.api_key = 18;
-        own.max_version = 2;
+        auto& api_versions_entry = response.api_keys.emplace_back();
+        api_versions_entry.api_key = 18;
+        api_versions_entry.max_version = 2;
         auto& heartbeats = response.api_keys.emplace_back();
         heartbeats.api_key = static_cast<int16_t>(ApiKey::heartbeat);
         heartbeats.max_version = 3;
         if (request.version > 2) response.error_code = protocol::ErrorCode::unsupported_version;
-        connection.answer(request, response, request.version > 2 ? 0 : request.version);
+        connection.respond(request, response, request.version > 2 ? 0 : request.version);
       },
       {},
       [](std::shared_ptr<BrokerConnection> connection) { return expect_version(connection, ApiKey::heartbeat, 3); });
@@ -122,11 +123,11 @@ TEST(BrokerConnection, downgrades_api_versions_request_for_old_broker) {
 
 TEST(BrokerConnection, rejects_oversized_string_and_stays_usable) {
   run(after_handshake([](ScriptedConnection& connection, const ScriptedRequest& request) {
-        connection.answer(request, HeartbeatResponse{});
+        connection.respond(request, HeartbeatResponse{});
       }),
       {}, [](std::shared_ptr<BrokerConnection> connection) -> task<void> {
-        const auto refused = co_await connection->call<HeartbeatResponse>(heartbeat(std::string(32'768, 'g')));
-        EXPECT_THAT(refused ? "" : refused.error().message, HasSubstr("longer than 32767 bytes"));
+        const auto rejected = co_await connection->call<HeartbeatResponse>(heartbeat(std::string(32'768, 'g')));
+        EXPECT_THAT(rejected ? "" : rejected.error().message, HasSubstr("longer than 32767 bytes"));
         EXPECT_TRUE(co_await connection->call<HeartbeatResponse>(heartbeat(std::string(32'767, 'g'))));
       });
 }
@@ -149,14 +150,14 @@ TEST(BrokerConnection, reports_incompatible_version_ranges) {
         auto& fetch = response.api_keys.emplace_back();
         fetch.api_key = static_cast<int16_t>(ApiKey::fetch);
         fetch.max_version = 3;
-        connection.answer(request, response);
+        connection.respond(request, response);
       },
       {}, expect_unsupported);
 }
 
 task<void> call_into(std::shared_ptr<BrokerConnection> connection, std::string group, std::vector<std::string>& log) {
-  auto reply = co_await connection->call<HeartbeatResponse>(heartbeat(group));
-  log.push_back(reply ? fmt::format("{}:{}", group, reply->message.throttle_time_ms) : reply.error().message);
+  auto response = co_await connection->call<HeartbeatResponse>(heartbeat(group));
+  log.push_back(response ? fmt::format("{}:{}", group, response->message.throttle_time_ms) : response.error().message);
 }
 
 task<void> call_many(std::shared_ptr<BrokerConnection> connection, std::vector<std::string> groups,
@@ -168,49 +169,49 @@ task<void> call_many(std::shared_ptr<BrokerConnection> connection, std::vector<s
 
 TEST(BrokerConnection, sends_requests_in_order_up_to_max_in_flight) {
   std::vector<std::string> log;
-  std::vector<ScriptedRequest> waiting;
-  size_t most = 0;
-  int answered = 0;
+  std::vector<ScriptedRequest> pending;
+  size_t peak_in_flight = 0;
+  int response_count = 0;
   ConnectionOptions options;
   options.max_in_flight = 3;
-  const auto answer_one = [&](ScriptedConnection& connection) {
+  const auto respond_to_oldest = [&](ScriptedConnection& connection) {
     HeartbeatResponse response;
-    response.throttle_time_ms = ++answered;
-    const ScriptedRequest request = waiting.front();
-    waiting.erase(waiting.begin());
-    connection.answer(request, response);
+    response.throttle_time_ms = ++response_count;
+    const ScriptedRequest request = pending.front();
+    pending.erase(pending.begin());
+    connection.respond(request, response);
   };
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {
-        waiting.push_back(request);
-        most = std::max(most, waiting.size());
-        if (waiting.size() == 3 || answered >= 4) answer_one(connection);
-        if (answered == 5) {
-          while (!waiting.empty()) answer_one(connection);
+        pending.push_back(request);
+        peak_in_flight = std::max(peak_in_flight, pending.size());
+        if (pending.size() == 3 || response_count >= 4) respond_to_oldest(connection);
+        if (response_count == 5) {
+          while (!pending.empty()) respond_to_oldest(connection);
         }
       }),
       options, [&log](std::shared_ptr<BrokerConnection> connection) {
         return call_many(connection, {"a", "b", "c", "d", "e", "f", "g"}, log);
       });
-  EXPECT_EQ(most, 3U);
+  EXPECT_EQ(peak_in_flight, 3U);
   EXPECT_EQ(log, (std::vector<std::string>{"a:1", "b:2", "c:3", "d:4", "e:5", "f:6", "g:7"}));
 }
 
 // KIP-219: the broker may mute the connection until the throttle time has elapsed.
 TEST(BrokerConnection, delays_next_request_by_throttle_time) {
   constexpr int32_t throttle_ms = 50;
-  std::vector<int64_t> came_us;
-  run(after_handshake([&came_us](ScriptedConnection& connection, const ScriptedRequest& request) {
-        came_us.push_back(runtime::Shard::current().read_clock_us());
+  std::vector<int64_t> arrival_us;
+  run(after_handshake([&arrival_us](ScriptedConnection& connection, const ScriptedRequest& request) {
+        arrival_us.push_back(runtime::Shard::current().read_clock_us());
         HeartbeatResponse response;
-        if (came_us.size() == 1) response.throttle_time_ms = throttle_ms;
-        connection.answer(request, response);
+        if (arrival_us.size() == 1) response.throttle_time_ms = throttle_ms;
+        connection.respond(request, response);
       }),
       {}, [](std::shared_ptr<BrokerConnection> connection) -> task<void> {
         for (int i = 0; i < 3; ++i) EXPECT_TRUE(co_await connection->call<HeartbeatResponse>(heartbeat()));
       });
-  ASSERT_EQ(came_us.size(), 3U);
-  EXPECT_GE(came_us[1] - came_us[0], throttle_ms * 1000);
-  EXPECT_LT(came_us[2] - came_us[1], throttle_ms * 1000);
+  ASSERT_EQ(arrival_us.size(), 3U);
+  EXPECT_GE(arrival_us[1] - arrival_us[0], throttle_ms * 1000);
+  EXPECT_LT(arrival_us[2] - arrival_us[1], throttle_ms * 1000);
 }
 
 TEST(BrokerConnection, fails_every_call_when_the_peer_closes) {
@@ -228,7 +229,7 @@ TEST(BrokerConnection, rejects_response_with_wrong_correlation_id) {
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {
         ScriptedRequest other = request;
         other.correlation_id += 7;
-        connection.answer(other, HeartbeatResponse{});
+        connection.respond(other, HeartbeatResponse{});
       }),
       {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, log); });
   EXPECT_THAT(log.at(0), HasSubstr("unexpected correlation id"));
@@ -238,7 +239,7 @@ TEST(BrokerConnection, rejects_invalid_frame_sizes_without_allocating) {
   for (const char* frame : {"7fffffff", "ffffffff", "00000003000000"}) {
     std::vector<std::string> log;
     run(after_handshake(
-            [&](ScriptedConnection& connection, const ScriptedRequest&) { connection.say(from_hex(frame)); }),
+            [&](ScriptedConnection& connection, const ScriptedRequest&) { connection.send_raw(from_hex(frame)); }),
         {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, log); });
     EXPECT_THAT(log.at(0), HasSubstr("sent a frame of")) << frame;
   }
@@ -250,7 +251,7 @@ TEST(BrokerConnection, reports_undecodable_response) {
         Bytes frame = from_hex("0000000600000000001234");
         frame.resize(10);
         store_be<int32_t>(frame.data() + 4, request.correlation_id);
-        connection.say(frame);
+        connection.send_raw(frame);
       }),
       {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a", "b"}, log); });
   EXPECT_THAT(log.at(0), HasSubstr("cannot decode the Heartbeat response"));
@@ -278,7 +279,7 @@ task<void> expect_no_handshake(ScriptedEnvironment& environment) {
 
 TEST(BrokerConnection, reports_peer_that_is_not_a_broker) {
   ScriptedEnvironment environment([](ScriptedConnection& connection, const ScriptedRequest&) {
-    connection.say(as_bytes("HTTP/1.1 400 Bad Request\r\n\r\n"));
+    connection.send_raw(as_bytes("HTTP/1.1 400 Bad Request\r\n\r\n"));
   });
   environment.run([&environment] { return expect_no_handshake(environment); });
 }

@@ -65,9 +65,9 @@ class ConsumerMembership {
 
   [[nodiscard]] protocol::ConsumerGroupHeartbeatRequest next_heartbeat() const;
   task<client_result<Response>> send_once();
-  task<client_result<Change>> take(const Response& response);
-  task<client_result<>> learn_names();
-  Change lose_all();
+  task<client_result<Change>> handle_response(const Response& response);
+  task<client_result<>> resolve_topic_names();
+  Change reset_membership();
 
   Cluster& cluster_;
   ConsumerMembershipOptions options_;
@@ -75,9 +75,9 @@ class ConsumerMembership {
   int32_t epoch_ = 0;  // 0 if not a member
   Partitions assigned_;
   Partitions owned_;
-  std::map<Uuid, std::string> names_;  // by topic id
-  bool says_all_ = true;               // the coordinator may have missed the last heartbeat
-  bool says_owned_ = false;            // the next heartbeat must report the owned partitions
+  std::map<Uuid, std::string> topic_names_;  // by topic id
+  bool needs_full_heartbeat_ = true;         // the coordinator may have missed the last heartbeat
+  bool owned_changed_ = false;               // the next heartbeat must report the owned partitions
   int64_t heartbeat_interval_ms_ = 0;
   int64_t last_heartbeat_us_ = 0;
 };

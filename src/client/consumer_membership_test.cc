@@ -28,7 +28,7 @@ ConsumerGroupHeartbeatResponse assign(int32_t epoch, std::vector<int32_t> partit
   return response;
 }
 
-ConsumerGroupHeartbeatResponse refuse(ErrorCode error) {
+ConsumerGroupHeartbeatResponse heartbeat_error(ErrorCode error) {
   ConsumerGroupHeartbeatResponse response;
   response.error_code = error;
   return response;
@@ -37,31 +37,31 @@ ConsumerGroupHeartbeatResponse refuse(ErrorCode error) {
 // Returns canned heartbeat responses, and records each request as "epoch:topics:owned partitions", with "-" for omitted
 // fields.
 struct ConsumerCoordinator {
-  std::deque<ConsumerGroupHeartbeatResponse> answers;
-  int lost_answers = 0;  // number of upcoming responses to drop by disconnecting
+  std::deque<ConsumerGroupHeartbeatResponse> responses;
+  int lost_responses = 0;  // number of upcoming responses to drop by disconnecting
   std::vector<std::string> heartbeats;
 
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
     switch (request.key) {
       case ApiKey::api_versions:
-        return connection.answer(request, all_api_versions());
+        return connection.respond(request, all_api_versions());
       case ApiKey::metadata:
-        return connection.answer(request, only_topic(topic_id));
+        return connection.respond(request, single_topic_metadata(topic_id));
       case ApiKey::find_coordinator:
-        return connection.answer(request, only_coordinator());
+        return connection.respond(request, scripted_coordinator());
       case ApiKey::consumer_group_heartbeat: {
-        note(request);
-        if (lost_answers-- > 0) return connection.end();
-        const ConsumerGroupHeartbeatResponse response = answers.front();
-        answers.pop_front();
-        return connection.answer(request, response);
+        record(request);
+        if (lost_responses-- > 0) return connection.end();
+        const ConsumerGroupHeartbeatResponse response = responses.front();
+        responses.pop_front();
+        return connection.respond(request, response);
       }
       default:
         return connection.end();
     }
   }
 
-  void note(const ScriptedRequest& request) {
+  void record(const ScriptedRequest& request) {
     const auto heartbeat = decode<ConsumerGroupHeartbeatRequest>(request);
     EXPECT_FALSE(heartbeat.member_id.empty());
     std::string owned = "-";
@@ -100,7 +100,7 @@ task<void> expect_change(ConsumerMembership& member, Change expected) {
 }
 
 TEST(ConsumerMembership, reports_owned_partitions_after_revocation) {
-  ConsumerCoordinator coordinator{.answers = {assign(2, {0, 1}), assign(2, {0, 1}), assign(2, {1}), assign(3, {1})}};
+  ConsumerCoordinator coordinator{.responses = {assign(2, {0, 1}), assign(2, {0, 1}), assign(2, {1}), assign(3, {1})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     co_await expect_change(member, Change::assigned);
     EXPECT_THAT(member.assignment(), ElementsAre(TopicPartition{"t", 0}, TopicPartition{"t", 1}));
@@ -115,19 +115,20 @@ TEST(ConsumerMembership, reports_owned_partitions_after_revocation) {
 }
 
 TEST(ConsumerMembership, sends_full_heartbeat_after_lost_response) {
-  ConsumerCoordinator coordinator{.answers = {assign(2, {0}), assign(2, {0})}};
+  ConsumerCoordinator coordinator{.responses = {assign(2, {0}), assign(2, {0})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     co_await expect_change(member, Change::assigned);
     co_await expect_change(member, Change::assigned);
   });
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "2:-:-"));
-  coordinator = {.answers = {assign(2, {0})}, .lost_answers = 1};
+  coordinator = {.responses = {assign(2, {0})}, .lost_responses = 1};
   run(coordinator, [](ConsumerMembership& member) -> task<void> { co_await expect_change(member, Change::assigned); });
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "0:t:"));
 }
 
 TEST(ConsumerMembership, rejoins_after_being_fenced) {
-  ConsumerCoordinator coordinator{.answers = {assign(2, {0}), refuse(ErrorCode::fenced_member_epoch), assign(5, {})}};
+  ConsumerCoordinator coordinator{
+      .responses = {assign(2, {0}), heartbeat_error(ErrorCode::fenced_member_epoch), assign(5, {})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     co_await expect_change(member, Change::assigned);
     member.accept();
@@ -140,7 +141,7 @@ TEST(ConsumerMembership, rejoins_after_being_fenced) {
 }
 
 TEST(ConsumerMembership, reports_join_error) {
-  ConsumerCoordinator coordinator{.answers = {refuse(ErrorCode::unreleased_instance_id)}};
+  ConsumerCoordinator coordinator{.responses = {heartbeat_error(ErrorCode::unreleased_instance_id)}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     const auto change = co_await member.keep_alive();
     EXPECT_EQ(change ? ErrorCode::none : change.error().code, ErrorCode::unreleased_instance_id);

@@ -29,7 +29,7 @@ std::optional<Message> decode_versioned(ByteView bytes, GroupBudget& budget) {
   if (reader.failed() || version < 0) return std::nullopt;
   auto message = protocol::decode<Message>(reader, version);
   // The weight includes the topic name once per element.
-  if (!budget.take(1, reader.weight_bytes()) || !message) return std::nullopt;
+  if (!budget.charge(1, reader.weight_bytes()) || !message) return std::nullopt;
   return std::move(*message);
 }
 
@@ -49,10 +49,10 @@ std::vector<std::string> decode_subscription(ByteView bytes, GroupBudget& budget
 
 Bytes encode_assignment(const std::vector<TopicPartition>& partitions) {
   protocol::ConsumerProtocolAssignment assignment;
-  for (const TopicPartition& one : partitions) {
+  for (const TopicPartition& entry : partitions) {
     auto& topics = assignment.assigned_partitions;
-    if (topics.empty() || topics.back().topic != one.topic) topics.emplace_back().topic = one.topic;
-    topics.back().partitions.push_back(one.partition);
+    if (topics.empty() || topics.back().topic != entry.topic) topics.emplace_back().topic = entry.topic;
+    topics.back().partitions.push_back(entry.partition);
   }
   return encode_versioned(assignment, protocol::ConsumerProtocolAssignment::valid_versions.max);
 }

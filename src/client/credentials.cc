@@ -44,31 +44,31 @@ result<Credentials, std::string> make_credentials(const std::string& mechanism, 
   });
 }
 
-static Error refused(const BrokerConnection& connection, const Credentials& credentials, std::string_view why,
-                     std::string advice) {
-  return {
-      .kind = Error::Kind::server,
-      .code = ErrorCode::sasl_authentication_failed,
-      .message = fmt::format("cannot authenticate to {} with {}: {}", connection.address(), credentials.mechanism, why),
-      .advice = std::move(advice)};
+static Error authentication_error(const BrokerConnection& connection, const Credentials& credentials,
+                                  std::string_view reason, std::string advice) {
+  return {.kind = Error::Kind::server,
+          .code = ErrorCode::sasl_authentication_failed,
+          .message =
+              fmt::format("cannot authenticate to {} with {}: {}", connection.address(), credentials.mechanism, reason),
+          .advice = std::move(advice)};
 }
 
 static task<client_result<>> choose_mechanism(BrokerConnection& connection, const Credentials& credentials) {
   protocol::SaslHandshakeRequest handshake;
   handshake.mechanism = credentials.mechanism;
-  MOLDAU_CO_TRY(const auto shaken, co_await connection.call<protocol::SaslHandshakeResponse>(std::move(handshake)));
-  if (shaken.message.error_code == ErrorCode::none) co_return client_result<>{};
-  if (shaken.message.error_code == ErrorCode::unsupported_sasl_mechanism)
-    co_return fail(
-        refused(connection, credentials, "this SASL mechanism is not enabled on the broker",
-                fmt::format("Set sasl.mechanism to one of these: {}", fmt::join(shaken.message.mechanisms, ", "))));
-  co_return fail(refused(connection, credentials, "this listener does not use SASL",
-                         fmt::format("Set security.protocol={}, or connect to another port",
-                                     connection.uses_tls() ? "SSL" : "PLAINTEXT")));
+  MOLDAU_CO_TRY(const auto response, co_await connection.call<protocol::SaslHandshakeResponse>(std::move(handshake)));
+  if (response.message.error_code == ErrorCode::none) co_return client_result<>{};
+  if (response.message.error_code == ErrorCode::unsupported_sasl_mechanism)
+    co_return fail(authentication_error(
+        connection, credentials, "this SASL mechanism is not enabled on the broker",
+        fmt::format("Set sasl.mechanism to one of these: {}", fmt::join(response.message.mechanisms, ", "))));
+  co_return fail(authentication_error(connection, credentials, "this listener does not use SASL",
+                                      fmt::format("Set security.protocol={}, or connect to another port",
+                                                  connection.uses_tls() ? "SSL" : "PLAINTEXT")));
 }
 
-task<client_result<int64_t>> log_in(BrokerConnection& connection, runtime::Environment& environment,
-                                    const Credentials& credentials, std::string host) {
+task<client_result<int64_t>> authenticate(BrokerConnection& connection, runtime::Environment& environment,
+                                          const Credentials& credentials, std::string host) {
   MOLDAU_CO_CHECK(co_await choose_mechanism(connection, credentials));
   MOLDAU_CO_TRY(const ExchangePtr exchange, co_await credentials.begin(environment, std::move(host)));
   Bytes challenge;
@@ -79,19 +79,19 @@ task<client_result<int64_t>> log_in(BrokerConnection& connection, runtime::Envir
       co_await environment.run_off_shard([&] { step = exchange->step(challenge); });
     else
       step = exchange->step(challenge);
-    if (!*step) co_return fail(refused(connection, credentials, step->error(), ""));
-    if ((*step)->is_done && (*step)->answer.empty()) co_return lifetime_ms;
+    if (!*step) co_return fail(authentication_error(connection, credentials, step->error(), ""));
+    if ((*step)->is_done && (*step)->response.empty()) co_return lifetime_ms;
     protocol::SaslAuthenticateRequest request;
-    request.auth_bytes = std::move((*step)->answer);
-    MOLDAU_CO_TRY(auto answer, co_await connection.call<protocol::SaslAuthenticateResponse>(std::move(request)));
-    if (answer.message.error_code != ErrorCode::none)
-      co_return fail(refused(
+    request.auth_bytes = std::move((*step)->response);
+    MOLDAU_CO_TRY(auto response, co_await connection.call<protocol::SaslAuthenticateResponse>(std::move(request)));
+    if (response.message.error_code != ErrorCode::none)
+      co_return fail(authentication_error(
           connection, credentials,
-          answer.message.error_message.value_or(std::string(protocol::error_message(answer.message.error_code))),
+          response.message.error_message.value_or(std::string(protocol::error_message(response.message.error_code))),
           "Check username and password in sasl.jaas.config"));
-    lifetime_ms = answer.message.session_lifetime_ms;
+    lifetime_ms = response.message.session_lifetime_ms;
     if ((*step)->is_done) co_return lifetime_ms;
-    challenge = std::move(answer.message.auth_bytes);
+    challenge = std::move(response.message.auth_bytes);
   }
 }
 

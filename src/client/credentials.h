@@ -27,8 +27,8 @@ struct Credentials {
                                                                 const sasl::LoginModule& login);
 
 // Authenticates a new connection. Returns the session lifetime in milliseconds, or 0 if it does not expire.
-[[nodiscard]] runtime::task<client_result<int64_t>> log_in(BrokerConnection& connection,
-                                                           runtime::Environment& environment,
-                                                           const Credentials& credentials, std::string host);
+[[nodiscard]] runtime::task<client_result<int64_t>> authenticate(BrokerConnection& connection,
+                                                                 runtime::Environment& environment,
+                                                                 const Credentials& credentials, std::string host);
 
 }  // namespace moldau::client

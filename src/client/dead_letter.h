@@ -10,11 +10,11 @@
 namespace moldau::client {
 
 // The topic config that enables a dead-letter topic, and the group config that selects one.
-inline constexpr std::string_view takes_dead_letters_config = "errors.deadletterqueue.group.enable";
+inline constexpr std::string_view dead_letter_enable_config = "errors.deadletterqueue.group.enable";
 inline constexpr std::string_view dead_letter_topic_config = "errors.deadletterqueue.topic.name";
 // The prefix of dead-letter topic names, unless the broker config errors.deadletterqueue.topic.name.prefix overrides
 // it.
-inline constexpr std::string_view usual_dead_letter_prefix = "dlq.";
+inline constexpr std::string_view default_dead_letter_prefix = "dlq.";
 // The prefix of the headers that identify a dead letter's source.
 inline constexpr std::string_view dead_letter_header_prefix = "__dlq.errors.";
 // This group's committed offsets track which dead letters have been resent.

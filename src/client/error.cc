@@ -69,7 +69,7 @@ std::string_view advice_for(ErrorCode code) {
     case ErrorCode::log_dir_not_found:
       return "List the broker's log directories with: moldau directory list";
     default:
-      return is_worth_retrying(code) ? "This error is usually transient; try again" : "";
+      return should_retry(code) ? "This error is usually transient; try again" : "";
   }
 }
 
@@ -85,21 +85,21 @@ Error server_error(ErrorCode code, std::string_view what, std::string_view detai
           .advice = std::string(advice_for(code))};
 }
 
-bool needs_new_metadata(ErrorCode code) { return protocol::refreshes_metadata(code); }
+bool needs_metadata_refresh(ErrorCode code) { return protocol::refreshes_metadata(code); }
 
-bool is_worth_retrying(ErrorCode code) {
+bool should_retry(ErrorCode code) {
   // Kafka treats an unknown topic as retriable because it may still appear; here the caller decides whether to wait.
   return code != ErrorCode::unknown_topic_or_partition && protocol::is_retriable(code);
 }
 
-bool is_worth_retrying(const Error& error) {
+bool should_retry(const Error& error) {
   switch (error.kind) {
     case Error::Kind::cannot_connect:
     case Error::Kind::disconnected:
     case Error::Kind::timed_out:
       return true;
     case Error::Kind::server:
-      return is_worth_retrying(error.code);
+      return should_retry(error.code);
     default:
       return false;
   }

@@ -41,9 +41,9 @@ using client_result = result<T, Error>;
 
 // Whether the same request may succeed later, possibly on another broker. Matches Kafka's RetriableException, except
 // for UNKNOWN_TOPIC_OR_PARTITION.
-[[nodiscard]] bool is_worth_retrying(const Error& error);
-[[nodiscard]] bool is_worth_retrying(protocol::ErrorCode code);
+[[nodiscard]] bool should_retry(const Error& error);
+[[nodiscard]] bool should_retry(protocol::ErrorCode code);
 // Whether cached metadata must be invalidated before retrying.
-[[nodiscard]] bool needs_new_metadata(protocol::ErrorCode code);
+[[nodiscard]] bool needs_metadata_refresh(protocol::ErrorCode code);
 
 }  // namespace moldau::client

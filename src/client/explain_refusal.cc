@@ -20,9 +20,9 @@ using protocol::SaslHandshakeResponse;
 constexpr int64_t probe_timeout_ms = 2000;
 constexpr int16_t version = 1;
 constexpr size_t frame_size_bytes = 4;
-constexpr size_t answer_max_bytes = 10'000;
+constexpr size_t probe_response_max_bytes = 10'000;
 
-Bytes ask_for_mechanisms() {
+Bytes probe_request() {
   protocol::Writer writer;
   writer.skip(frame_size_bytes);
   writer.int16(static_cast<int16_t>(protocol::ApiKey::sasl_handshake));
@@ -45,21 +45,21 @@ std::unique_ptr<tls::Connection> encrypt(std::unique_ptr<runtime::Connection> co
 }
 
 // Returns null if the listener did not send a valid response.
-task<std::optional<SaslHandshakeResponse>> ask(runtime::Connection& connection) {
-  const Bytes question = ask_for_mechanisms();
-  const runtime::OutputPart part{.bytes = question};
+task<std::optional<SaslHandshakeResponse>> send_probe(runtime::Connection& connection) {
+  const Bytes request = probe_request();
+  const runtime::OutputPart part{.bytes = request};
   if (!co_await connection.write(std::span(&part, 1))) co_return std::nullopt;
-  Bytes answer(answer_max_bytes);
+  Bytes buffer(probe_response_max_bytes);
   size_t filled = 0;
-  size_t wanted = frame_size_bytes;
-  while (filled < wanted) {
-    const auto got = co_await connection.read(MutableByteView(answer).subspan(filled));
-    if (!got || *got == 0) co_return std::nullopt;
-    filled += *got;
-    if (filled >= frame_size_bytes) wanted = frame_size_bytes + load_be<uint32_t>(answer.data());
-    if (wanted > answer.size()) co_return std::nullopt;
+  size_t expected_bytes = frame_size_bytes;
+  while (filled < expected_bytes) {
+    const auto bytes_read = co_await connection.read(MutableByteView(buffer).subspan(filled));
+    if (!bytes_read || *bytes_read == 0) co_return std::nullopt;
+    filled += *bytes_read;
+    if (filled >= frame_size_bytes) expected_bytes = frame_size_bytes + load_be<uint32_t>(buffer.data());
+    if (expected_bytes > buffer.size()) co_return std::nullopt;
   }
-  protocol::Reader reader(ByteView(answer).subspan(frame_size_bytes, wanted - frame_size_bytes));
+  protocol::Reader reader(ByteView(buffer).subspan(frame_size_bytes, expected_bytes - frame_size_bytes));
   reader.int32();  // the correlation id
   auto response = protocol::decode<SaslHandshakeResponse>(reader, version);
   co_return response ? std::optional(std::move(*response)) : std::nullopt;
@@ -71,8 +71,8 @@ struct Listener {
   std::vector<std::string> mechanisms;
 };
 
-task<std::optional<Listener>> examine(runtime::Environment& environment, const runtime::Address& address,
-                                      bool with_tls) {
+task<std::optional<Listener>> probe_listener(runtime::Environment& environment, const runtime::Address& address,
+                                             bool with_tls) {
   auto opened = co_await environment.network().connect(address, probe_timeout_ms);
   if (!opened) co_return std::nullopt;
   std::unique_ptr<runtime::Connection> connection = std::move(*opened);
@@ -88,8 +88,8 @@ task<std::optional<Listener>> examine(runtime::Environment& environment, const r
   std::optional<Listener> found;
   const bool is_ready = encrypted == nullptr || (co_await encrypted->handshake()).has_value();
   if (is_ready) {
-    if (const auto answer = co_await ask(*connection))
-      found = Listener{.has_tls = with_tls, .mechanisms = answer->mechanisms};
+    if (const auto response = co_await send_probe(*connection))
+      found = Listener{.has_tls = with_tls, .mechanisms = response->mechanisms};
   }
   shard.cancel(timer);
   connection->close();
@@ -103,28 +103,28 @@ std::string_view protocol_name(bool has_tls, bool has_sasl) {
 
 }  // namespace
 
-task<Error> explain_refusal(runtime::Environment& environment, runtime::Address address,
-                            const ConnectionOptions& options, Error refused) {
-  if (!options.examines_refusals) co_return refused;
+task<Error> diagnose_rejection(runtime::Environment& environment, runtime::Address address,
+                               const ConnectionOptions& options, Error error) {
+  if (!options.probe_security_protocol) co_return error;
   const bool uses_tls = options.security != nullptr && options.security->tls != nullptr;
   const bool uses_sasl = options.security != nullptr && options.security->credentials != nullptr;
-  auto listener = co_await examine(environment, address, uses_tls);
-  if (!listener) listener = co_await examine(environment, address, !uses_tls);
-  if (!listener) co_return refused;
+  auto listener = co_await probe_listener(environment, address, uses_tls);
+  if (!listener) listener = co_await probe_listener(environment, address, !uses_tls);
+  if (!listener) co_return error;
   const std::string_view expected = protocol_name(listener->has_tls, !listener->mechanisms.empty());
   const std::string_view used = protocol_name(uses_tls, uses_sasl);
-  if (expected == used) co_return refused;
-  refused = {.kind = Error::Kind::cannot_connect,
-             .message = fmt::format("cannot connect to {}: it expects security.protocol={}, but this client uses {}",
-                                    address.to_string(), expected, used)};
-  refused.advice =
+  if (expected == used) co_return error;
+  error = {.kind = Error::Kind::cannot_connect,
+           .message = fmt::format("cannot connect to {}: it expects security.protocol={}, but this client uses {}",
+                                  address.to_string(), expected, used)};
+  error.advice =
       options.security == nullptr
           ? fmt::format("Put security.protocol={} in a file, and pass it with --command-config FILE", expected)
           : fmt::format("Set security.protocol={} in the --command-config file", expected);
   if (!listener->mechanisms.empty() && !uses_sasl)
-    refused.advice += fmt::format("; also set sasl.jaas.config, and set sasl.mechanism to one of: {}",
-                                  fmt::join(listener->mechanisms, ", "));
-  co_return refused;
+    error.advice += fmt::format("; also set sasl.jaas.config, and set sasl.mechanism to one of: {}",
+                                fmt::join(listener->mechanisms, ", "));
+  co_return error;
 }
 
 }  // namespace moldau::client

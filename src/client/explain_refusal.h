@@ -11,7 +11,7 @@ namespace moldau::client {
 
 // Returns a more specific error if the listener's security protocol differs from that in `options`, and `error`
 // otherwise. Probes only if `options.probe_security_protocol` is set.
-[[nodiscard]] task<Error> explain_refusal(runtime::Environment& environment, runtime::Address address,
-                                          const ConnectionOptions& options, Error refused);
+[[nodiscard]] task<Error> diagnose_rejection(runtime::Environment& environment, runtime::Address address,
+                                             const ConnectionOptions& options, Error error);
 
 }  // namespace moldau::client

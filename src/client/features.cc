@@ -11,11 +11,12 @@ using protocol::ErrorCode;
 
 task<client_result<std::map<std::string, FeatureState>>> features(Cluster& cluster) {
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.any_broker());
-  std::map<std::string, FeatureState> known;
-  for (const auto& one : broker->api_versions().supported_features)
-    known[one.name].supported = {one.min_version, one.max_version};
-  for (const auto& one : broker->api_versions().finalized_features) known[one.name].level = one.max_version_level;
-  co_return known;
+  std::map<std::string, FeatureState> states;
+  for (const auto& entry : broker->api_versions().supported_features)
+    states[entry.name].supported = {entry.min_version, entry.max_version};
+  for (const auto& entry : broker->api_versions().finalized_features)
+    states[entry.name].level = entry.max_version_level;
+  co_return states;
 }
 
 task<client_result<>> change_features(Cluster& cluster, const std::vector<FeatureChange>& changes, bool is_dry_run) {
@@ -27,18 +28,18 @@ task<client_result<>> change_features(Cluster& cluster, const std::vector<Featur
     auto& update = request.feature_updates.emplace_back();
     update.feature = change.name;
     update.max_version_level = change.level;
-    update.allow_downgrade = change.lowers;
-    update.upgrade_type = change.lowers ? safe_downgrade : upgrade;
+    update.allow_downgrade = change.is_downgrade;
+    update.upgrade_type = change.is_downgrade ? safe_downgrade : upgrade;
   }
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::UpdateFeaturesResponse>(std::move(request)));
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::UpdateFeaturesResponse>(std::move(request)));
   // Since version 2 there is only a top-level error.
-  for (const auto& one : reply.message.results)
-    if (one.error_code != ErrorCode::none)
-      co_return fail(
-          server_error(one.error_code, fmt::format("cannot change {}", one.feature), one.error_message.value_or("")));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(
-        server_error(reply.message.error_code, "cannot change the features", reply.message.error_message.value_or("")));
+  for (const auto& entry : response.message.results)
+    if (entry.error_code != ErrorCode::none)
+      co_return fail(server_error(entry.error_code, fmt::format("cannot change {}", entry.feature),
+                                  entry.error_message.value_or("")));
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, "cannot change the features",
+                                response.message.error_message.value_or("")));
   co_return client_result<>{};
 }
 

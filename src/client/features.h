@@ -20,7 +20,7 @@ task<client_result<std::map<std::string, FeatureState>>> features(Cluster& clust
 struct FeatureChange {
   std::string name;
   int16_t level = 0;
-  bool lowers = false;
+  bool is_downgrade = false;
 };
 // Applies all changes or none.
 task<client_result<>> change_features(Cluster& cluster, const std::vector<FeatureChange>& changes, bool is_dry_run);

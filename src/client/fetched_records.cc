@@ -25,7 +25,7 @@ uint32_t copy_field(const std::optional<ByteView>& view, size_t max_bytes, std::
   return static_cast<uint32_t>(view->size() - field->size());
 }
 
-Error damage(const TopicPartition& partition, int64_t offset, const std::string& what) {
+Error corrupt_batch_error(const TopicPartition& partition, int64_t offset, const std::string& what) {
   return {.kind = Error::Kind::malformed,
           .code = protocol::ErrorCode::corrupt_message,
           .message = fmt::format("{}-{}: the batch at offset {} is corrupt: {}", partition.topic, partition.partition,
@@ -40,7 +40,8 @@ class AbortedProducers {
  public:
   explicit AbortedProducers(const protocol::FetchResponse::PartitionData& data) {
     if (!data.aborted_transactions) return;
-    for (const auto& one : *data.aborted_transactions) starts_.emplace_back(one.first_offset, one.producer_id);
+    for (const auto& transaction : *data.aborted_transactions)
+      starts_.emplace_back(transaction.first_offset, transaction.producer_id);
     std::ranges::sort(starts_, std::greater<>{});
   }
   void advance_to(int64_t last_offset) {
@@ -70,8 +71,8 @@ FetchOptions for_preview(FetchOptions options, size_t field_max_bytes) {
   options.max_bytes = std::min(options.max_bytes, 4 << 20);
   options.poll_max_bytes = 2 << 20;
   options.field_max_bytes = field_max_bytes;
-  options.truncates = true;
-  options.saves_memory = true;
+  options.truncate_fields = true;
+  options.low_memory = true;
   return options;
 }
 
@@ -81,19 +82,19 @@ struct PartitionDecoder::State {
   AbortedProducers aborted;
   ByteView batches;                    // starts at the first unfinished batch
   std::optional<RecordStream> stream;  // reads that batch
-  size_t left_bytes = 0;               // in this call of decode()
+  size_t remaining_bytes = 0;          // in this call of decode()
   bool is_done = false;
 
-  [[nodiscard]] bool wants_more() const { return !is_done && left_bytes > 0; }
+  [[nodiscard]] bool wants_more() const { return !is_done && remaining_bytes > 0; }
 
-  void end_with(Error error) {
+  void fail_with(Error error) {
     fetched.error = std::move(error);
     is_done = true;
   }
 
   void decode_batch() {
     const auto batch = protocol::BatchCursor(batches).next();
-    if (!batch) return end_with(damage(fetched.partition, fetched.next_offset, batch.error().what));
+    if (!batch) return fail_with(corrupt_batch_error(fetched.partition, fetched.next_offset, batch.error().message));
     if (!*batch) {
       is_done = true;
       return;
@@ -108,21 +109,22 @@ struct PartitionDecoder::State {
   // Both return whether the batch is finished.
   bool decode_legacy(ByteView bytes) {
     const auto legacy = protocol::read_legacy_batch(bytes, std::max(legacy_batch_max_bytes, options.field_max_bytes));
-    if (!legacy || legacy->records_error || !legacy->is_crc_right) {
-      end_with(damage(fetched.partition, fetched.next_offset,
-                      !legacy                 ? legacy.error().what
-                      : legacy->records_error ? legacy->records_error->what
-                                              : "wrong CRC"));
+    if (!legacy || legacy->records_error || !legacy->is_crc_valid) {
+      fail_with(corrupt_batch_error(fetched.partition, fetched.next_offset,
+                                    !legacy                 ? legacy.error().message
+                                    : legacy->records_error ? legacy->records_error->message
+                                                            : "wrong CRC"));
       return false;
     }
-    for (const auto& old : legacy->records) {
-      if (old.offset.value() < fetched.next_offset) continue;
+    for (const auto& legacy_record : legacy->records) {
+      if (legacy_record.offset.value() < fetched.next_offset) continue;
       if (!wants_more()) return false;
-      FetchedRecord record{
-          .offset = old.offset.value(), .timestamp_ms = old.timestamp_ms, .timestamp_type = legacy->timestamp_type};
-      record.omitted_key_bytes = copy_field(old.key, options.field_max_bytes, record.key);
-      record.omitted_value_bytes = copy_field(old.value, options.field_max_bytes, record.value);
-      add(std::move(record), old.size_bytes);
+      FetchedRecord record{.offset = legacy_record.offset.value(),
+                           .timestamp_ms = legacy_record.timestamp_ms,
+                           .timestamp_type = legacy->timestamp_type};
+      record.omitted_key_bytes = copy_field(legacy_record.key, options.field_max_bytes, record.key);
+      record.omitted_value_bytes = copy_field(legacy_record.value, options.field_max_bytes, record.value);
+      add(std::move(record), legacy_record.size_bytes);
     }
     return !fetched.error;
   }
@@ -131,15 +133,15 @@ struct PartitionDecoder::State {
     const protocol::RecordBatchHeader header = protocol::read_batch_header(bytes);
     if (!stream) {
       if (header.last_offset().value() < fetched.next_offset) return true;
-      if (!protocol::is_batch_crc_right(bytes)) {
-        end_with(damage(fetched.partition, header.base_offset.value(), "wrong CRC"));
+      if (!protocol::is_batch_crc_valid(bytes)) {
+        fail_with(corrupt_batch_error(fetched.partition, header.base_offset.value(), "wrong CRC"));
         return false;
       }
       aborted.advance_to(header.last_offset().value());
-      const bool is_void = options.isolation == Isolation::read_committed && header.is_transactional() &&
-                           aborted.contains(header.producer_id.value());
-      if (!is_void || header.is_control())
-        stream.emplace(bytes, options.saves_memory ? preview_buffer_max_bytes : SIZE_MAX);
+      const bool is_aborted = options.isolation == Isolation::read_committed && header.is_transactional() &&
+                              aborted.contains(header.producer_id.value());
+      if (!is_aborted || header.is_control())
+        stream.emplace(bytes, options.low_memory ? preview_buffer_max_bytes : SIZE_MAX);
     }
     if (stream && !decode_stream()) return false;
     fetched.next_offset = header.next_offset().value();
@@ -152,13 +154,14 @@ struct PartitionDecoder::State {
       if (!wants_more()) return false;
       FetchedRecord record;
       const size_t size_bytes = stream->next(record, fetched.next_offset, options.field_max_bytes);
-      if (stream->damage() || record.offset < fetched.next_offset) continue;
+      if (stream->corruption() || record.offset < fetched.next_offset) continue;
       if (!header.is_control())
         add(std::move(record), size_bytes);
       else if (is_abort_marker(record))
         aborted.end(header.producer_id.value());
     }
-    if (stream->damage()) end_with(damage(fetched.partition, header.base_offset.value(), *stream->damage()));
+    if (stream->corruption())
+      fail_with(corrupt_batch_error(fetched.partition, header.base_offset.value(), *stream->corruption()));
     return !fetched.error;
   }
 
@@ -166,9 +169,9 @@ struct PartitionDecoder::State {
   void add(FetchedRecord&& record, size_t size_bytes) {
     const bool is_truncated =
         record.omitted_key_bytes > 0 || record.omitted_value_bytes > 0 || record.omitted_headers > 0;
-    if (is_truncated && !options.truncates) return end_with(too_large(record));
+    if (is_truncated && !options.truncate_fields) return fail_with(too_large(record));
     const size_t cost = sizeof record + size_bytes + record.headers.capacity() * sizeof(record.headers.front());
-    left_bytes -= std::min(cost, left_bytes);
+    remaining_bytes -= std::min(cost, remaining_bytes);
     fetched.next_offset = protocol::wrapping_sum(record.offset, 1);
     fetched.records.push_back(std::move(record));
     is_done = options.first_record_only;
@@ -181,7 +184,7 @@ struct PartitionDecoder::State {
         .message = fmt::format("{}-{}: the record at offset {} is too large: key, value and headers are each limited "
                                "to {}, with at most {} headers",
                                fetched.partition.topic, fetched.partition.partition, record.offset,
-                               size_text(options.field_max_bytes), count_text(max_record_headers)),
+                               format_size(options.field_max_bytes), format_count(max_record_headers)),
         .advice = "The command line accepts larger records than the console, and can skip past a record with --offset"};
   }
 };
@@ -203,12 +206,12 @@ bool PartitionDecoder::is_done() const { return state_->is_done; }
 const TopicPartition& PartitionDecoder::partition() const { return state_->fetched.partition; }
 int64_t PartitionDecoder::next_offset() const { return state_->fetched.next_offset; }
 
-FetchedPartition PartitionDecoder::decode(size_t& left_bytes) {
+FetchedPartition PartitionDecoder::decode(size_t& remaining_bytes) {
   State& state = *state_;
-  state.left_bytes = left_bytes;
+  state.remaining_bytes = remaining_bytes;
   while (state.wants_more()) state.decode_batch();
-  left_bytes = state.left_bytes;
-  if (state.options.saves_memory) state.stream.reset();
+  remaining_bytes = state.remaining_bytes;
+  if (state.options.low_memory) state.stream.reset();
   std::vector<FetchedRecord> records = std::exchange(state.fetched.records, {});
   FetchedPartition fetched = state.fetched;
   fetched.records = std::move(records);

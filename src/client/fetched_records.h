@@ -25,12 +25,12 @@ struct FetchOptions {
   // Applies separately to a record's key, its value, and its combined headers. The header count is limited to
   // `max_record_headers`.
   size_t field_max_bytes = 1 << 30;
-  bool truncates = false;          // truncate oversized fields instead of failing the partition
+  bool truncate_fields = false;    // truncate oversized fields instead of failing the partition
   bool first_record_only = false;  // per partition and response
   // Holds one response at a time, and frees the decompressor, whose window may take many megabytes, between polls. This
   // is slower: leaders are queried sequentially, and a batch that spans several polls is decompressed from the start
   // each time.
-  bool saves_memory = false;
+  bool low_memory = false;
 };
 
 inline constexpr size_t max_record_headers = 100'000;
@@ -80,7 +80,7 @@ class PartitionDecoder {
 
   // Returns the next records and subtracts their cost from `remaining_bytes`, until it reaches 0 or the decoder is
   // done. Sets `error` on a corrupt batch, and on an oversized record unless truncation is enabled.
-  [[nodiscard]] FetchedPartition decode(size_t& left_bytes);
+  [[nodiscard]] FetchedPartition decode(size_t& remaining_bytes);
   [[nodiscard]] bool is_done() const;
   [[nodiscard]] const TopicPartition& partition() const;
   [[nodiscard]] int64_t next_offset() const;

@@ -28,28 +28,28 @@ protocol::FetchRequest request_for(const FetchOptions& options, int32_t max_wait
 
 task<client_result<std::vector<FetchedPartition>>> Fetcher::poll(int32_t max_wait_ms) {
   if (!buffered_.empty()) co_await runtime::yield();  // nothing else suspends while records are buffered
-  std::erase_if(buffered_, [this](const Buffered& one) {
-    const auto position = positions_.find(one.decoder.partition());
-    return position == positions_.end() || position->second != one.decoder.next_offset();
+  std::erase_if(buffered_, [this](const Buffered& entry) {
+    const auto position = positions_.find(entry.decoder.partition());
+    return position == positions_.end() || position->second != entry.decoder.next_offset();
   });
-  left_bytes_ = options_.poll_max_bytes;
+  remaining_bytes_ = options_.poll_max_bytes;
   std::vector<FetchedPartition> fetched;
   if (buffered_.empty()) {
     MOLDAU_CO_TRY(fetched, co_await fetch(max_wait_ms));
   } else {
     decode(fetched);
   }
-  for (const FetchedPartition& one : fetched) {
-    if (const auto position = positions_.find(one.partition); position != positions_.end())
-      position->second = one.next_offset;
+  for (const FetchedPartition& entry : fetched) {
+    if (const auto position = positions_.find(entry.partition); position != positions_.end())
+      position->second = entry.next_offset;
   }
   co_return fetched;
 }
 
 void Fetcher::decode(std::vector<FetchedPartition>& into) {
-  while (!buffered_.empty() && left_bytes_ > 0) {
+  while (!buffered_.empty() && remaining_bytes_ > 0) {
     Buffered& first = buffered_.front();
-    into.push_back(first.decoder.decode(left_bytes_));
+    into.push_back(first.decoder.decode(remaining_bytes_));
     into.back().broker_id = first.broker_id;
     if (first.decoder.is_done()) buffered_.pop_front();
   }
@@ -65,9 +65,10 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wa
   // Look up each topic only once: a topic with a leaderless partition is not cached, so each lookup sends a request.
   std::map<std::string, client_result<TopicPtr>> topics;
   for (const TopicPartition& partition : order) {
-    auto at = topics.find(partition.topic);
-    if (at == topics.end()) at = topics.emplace(partition.topic, co_await cluster_.topic(partition.topic)).first;
-    const client_result<TopicPtr>& found = at->second;
+    auto lookup = topics.find(partition.topic);
+    if (lookup == topics.end())
+      lookup = topics.emplace(partition.topic, co_await cluster_.topic(partition.topic)).first;
+    const client_result<TopicPtr>& found = lookup->second;
     if (!found && found.error().kind == Error::Kind::cannot_connect) co_return fail(Error(found.error()));
     if (!found) {
       fetched.push_back({.partition = partition, .next_offset = positions_[partition], .error = found.error()});
@@ -77,7 +78,7 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wa
     const bool exists = partition.partition >= 0 && std::cmp_less(partition.partition, topic.partitions.size());
     const int32_t leader = exists ? topic.partitions[static_cast<size_t>(partition.partition)].leader_id : -1;
     if (leader < 0) {
-      cluster_.forget_topic(partition.topic);
+      cluster_.invalidate_topic(partition.topic);
       fetched.push_back({.partition = partition,
                          .next_offset = positions_[partition],
                          .error = server_error(exists ? protocol::ErrorCode::leader_not_available
@@ -92,17 +93,17 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wa
   std::vector<int32_t> leaders;
   for (const auto& [leader, partitions] : by_leader) leaders.push_back(leader);
   // The poll may end before every leader has been queried, so rotate their order.
-  if (options_.saves_memory && !leaders.empty())
+  if (options_.low_memory && !leaders.empty())
     std::ranges::rotate(leaders, leaders.begin() + static_cast<ptrdiff_t>(rotation_ % leaders.size()));
   for (const int32_t leader : leaders) {
     requests.spawn(fetch_from(leader, std::move(by_leader[leader]), topics, max_wait_ms, fetched));
-    if (!options_.saves_memory) continue;
+    if (!options_.low_memory) continue;
     co_await requests.join();
-    if (left_bytes_ == 0) break;
+    if (remaining_bytes_ == 0) break;
   }
   co_await requests.join();
-  const bool is_unreachable = !fetched.empty() && std::ranges::all_of(fetched, [](const FetchedPartition& one) {
-    return one.error && one.error->kind == Error::Kind::cannot_connect;
+  const bool is_unreachable = !fetched.empty() && std::ranges::all_of(fetched, [](const FetchedPartition& entry) {
+    return entry.error && entry.error->kind == Error::Kind::cannot_connect;
   });
   if (is_unreachable) co_return fail(std::move(*fetched.front().error));
   co_return fetched;
@@ -113,7 +114,7 @@ task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> parti
                                std::vector<FetchedPartition>& into) {
   const auto fail_all = [&](const Error& error) {
     for (const TopicPartition& partition : partitions) {
-      cluster_.forget_topic(partition.topic);
+      cluster_.invalidate_topic(partition.topic);
       into.push_back({.partition = partition, .next_offset = positions_[partition], .error = error});
     }
   };
@@ -128,25 +129,25 @@ task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> parti
     has_ids = has_ids && !topic.id.is_zero();
     names[topic.id] = topic.name;
     if (request.topics.empty() || request.topics.back().topic != topic.name) {
-      auto& wanted = request.topics.emplace_back();
-      wanted.topic = topic.name;
-      wanted.topic_id = topic.id;
+      auto& request_entry = request.topics.emplace_back();
+      request_entry.topic = topic.name;
+      request_entry.topic_id = topic.id;
     }
-    auto& wanted = request.topics.back().partitions.emplace_back();
-    wanted.partition = partition.partition;
-    wanted.current_leader_epoch = topic.partitions[static_cast<size_t>(partition.partition)].leader_epoch;
-    wanted.fetch_offset = positions_[partition];
-    wanted.partition_max_bytes = options_.partition_max_bytes;
+    auto& request_entry = request.topics.back().partitions.emplace_back();
+    request_entry.partition = partition.partition;
+    request_entry.current_leader_epoch = topic.partitions[static_cast<size_t>(partition.partition)].leader_epoch;
+    request_entry.fetch_offset = positions_[partition];
+    request_entry.partition_max_bytes = options_.partition_max_bytes;
   }
   const int16_t max_version = has_ids ? int16_t{INT16_MAX} : int16_t{12};  // version 13 uses topic ids
-  auto reply = co_await (*broker)->call<protocol::FetchResponse>(std::move(request), max_wait_ms, max_version);
-  if (!reply) co_return fail_all(reply.error());
-  if (reply->message.error_code != protocol::ErrorCode::none)
+  auto response = co_await (*broker)->call<protocol::FetchResponse>(std::move(request), max_wait_ms, max_version);
+  if (!response) co_return fail_all(response.error());
+  if (response->message.error_code != protocol::ErrorCode::none)
     co_return fail_all(
-        server_error(reply->message.error_code, fmt::format("cannot fetch from {}", (*broker)->address())));
-  const auto frame = std::make_shared<const Bytes>(std::move(reply->frame));  // keeps the views valid
-  for (const auto& topic : reply->message.responses) {
-    const std::string name = reply->version >= 13 ? names[topic.topic_id] : topic.topic;
+        server_error(response->message.error_code, fmt::format("cannot fetch from {}", (*broker)->address())));
+  const auto frame = std::make_shared<const Bytes>(std::move(response->frame));  // keeps the views valid
+  for (const auto& topic : response->message.responses) {
+    const std::string name = response->version >= 13 ? names[topic.topic_id] : topic.topic;
     for (const auto& data : topic.partitions) {
       const TopicPartition partition{name, data.partition_index};
       const auto position = positions_.find(partition);
@@ -156,7 +157,7 @@ task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> parti
         decode(into);
         continue;
       }
-      if (needs_new_metadata(data.error_code)) cluster_.forget_topic(partition.topic);
+      if (needs_metadata_refresh(data.error_code)) cluster_.invalidate_topic(partition.topic);
       into.push_back({.partition = partition,
                       .next_offset = position->second,
                       .high_watermark = data.high_watermark,

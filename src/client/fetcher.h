@@ -55,7 +55,7 @@ class Fetcher {
   std::map<TopicPartition, int64_t> positions_;
   size_t rotation_ = 0;  // rotates the partition order in requests, so that none starves
   std::list<Buffered> buffered_;
-  size_t left_bytes_ = 0;  // remainder of poll_max_bytes in this poll
+  size_t remaining_bytes_ = 0;  // remainder of poll_max_bytes in this poll
 };
 
 }  // namespace moldau::client

@@ -19,13 +19,13 @@ Bytes batch(protocol::BatchOptions options, std::vector<std::string> values) {
   for (const std::string& value : values) builder.append(1000, std::nullopt, as_bytes(value));
   return builder.finish();
 }
-Bytes marker(int64_t offset, int64_t producer, bool commits) {
+Bytes marker(int64_t offset, int64_t producer, bool is_commit) {
   protocol::BatchBuilder builder({.base_offset = Offset(offset),
                                   .producer_id = ProducerId(producer),
                                   .producer_epoch = ProducerEpoch(0),
                                   .is_transactional = true,
                                   .is_control = true});
-  builder.append(1000, from_hex(commits ? "00000001" : "00000000"), from_hex("000000000000"));
+  builder.append(1000, from_hex(is_commit ? "00000001" : "00000000"), from_hex("000000000000"));
   return builder.finish();
 }
 protocol::BatchOptions transactional(int64_t offset, int64_t producer) {
@@ -36,18 +36,18 @@ protocol::BatchOptions transactional(int64_t offset, int64_t producer) {
           .is_transactional = true};
 }
 
-struct Answer {
+struct FakeFetchResponse {
   Bytes bytes;
   protocol::FetchResponse::PartitionData data;
-  Answer& add(const Bytes& one) {
-    bytes.insert(bytes.end(), one.begin(), one.end());
+  FakeFetchResponse& add(const Bytes& item) {
+    bytes.insert(bytes.end(), item.begin(), item.end());
     return *this;
   }
-  Answer& aborted(int64_t producer, int64_t first_offset) {
-    auto& one = data.aborted_transactions ? data.aborted_transactions->emplace_back()
-                                          : data.aborted_transactions.emplace().emplace_back();
-    one.producer_id = producer;
-    one.first_offset = first_offset;
+  FakeFetchResponse& aborted(int64_t producer, int64_t first_offset) {
+    auto& item = data.aborted_transactions ? data.aborted_transactions->emplace_back()
+                                           : data.aborted_transactions.emplace().emplace_back();
+    item.producer_id = producer;
+    item.first_offset = first_offset;
     return *this;
   }
   FetchedPartition read(int64_t offset, Isolation isolation = Isolation::read_uncommitted) {
@@ -69,10 +69,10 @@ std::vector<std::string> values_of(const FetchedPartition& fetched) {
 TEST(FetchedRecords, start_at_requested_offset_within_a_batch) {
   for (auto codec : {protocol::Codec::none, protocol::Codec::gzip, protocol::Codec::snappy, protocol::Codec::lz4,
                      protocol::Codec::zstd}) {
-    Answer answer;
-    answer.add(batch({.codec = codec, .base_offset = Offset(10)}, {"a", "b", "c"}))
+    FakeFetchResponse response;
+    response.add(batch({.codec = codec, .base_offset = Offset(10)}, {"a", "b", "c"}))
         .add(batch({.base_offset = Offset(13)}, {"d"}));
-    const auto fetched = answer.read(11);
+    const auto fetched = response.read(11);
     EXPECT_FALSE(fetched.error);
     EXPECT_THAT(values_of(fetched), ElementsAre("b", "c", "d"));
     EXPECT_EQ(fetched.records.front().offset, 11);
@@ -81,8 +81,8 @@ TEST(FetchedRecords, start_at_requested_offset_within_a_batch) {
 }
 
 TEST(FetchedRecords, skip_aborted_transactions_only_with_read_committed) {
-  Answer answer;
-  answer.add(batch(transactional(0, 7), {"void"}))
+  FakeFetchResponse response;
+  response.add(batch(transactional(0, 7), {"void"}))
       .add(batch(transactional(1, 8), {"kept"}))
       .add(marker(2, 7, false))
       .add(batch(transactional(3, 7), {"second transaction of the same producer"}))
@@ -90,27 +90,27 @@ TEST(FetchedRecords, skip_aborted_transactions_only_with_read_committed) {
       .add(marker(5, 7, true))
       .add(batch({.base_offset = Offset(6)}, {"plain"}))
       .aborted(7, 0);
-  const auto committed = answer.read(0, Isolation::read_committed);
+  const auto committed = response.read(0, Isolation::read_committed);
   EXPECT_THAT(values_of(committed), ElementsAre("kept", "second transaction of the same producer", "plain"));
   EXPECT_EQ(committed.next_offset, 7);
-  EXPECT_EQ(values_of(answer.read(0)).size(), 4U);
+  EXPECT_EQ(values_of(response.read(0)).size(), 4U);
 }
 
 TEST(FetchedRecords, control_records_advance_position_but_are_not_returned) {
-  Answer answer;
-  answer.add(marker(4, 7, true));
-  const auto fetched = answer.read(4);
+  FakeFetchResponse response;
+  response.add(marker(4, 7, true));
+  const auto fetched = response.read(4);
   EXPECT_THAT(fetched.records, IsEmpty());
   EXPECT_EQ(fetched.next_offset, 5);
 }
 
 TEST(FetchedRecords, stop_at_corruption_and_keep_earlier_records) {
-  Answer answer;
-  answer.add(batch({.base_offset = Offset(0)}, {"good"}));
+  FakeFetchResponse response;
+  response.add(batch({.base_offset = Offset(0)}, {"good"}));
   Bytes bad = batch({.base_offset = Offset(1)}, {"bad"});
   bad.back() ^= std::byte{1};
-  answer.add(bad);
-  const auto fetched = answer.read(0);
+  response.add(bad);
+  const auto fetched = response.read(0);
   EXPECT_THAT(values_of(fetched), ElementsAre("good"));
   ASSERT_TRUE(fetched.error);
   EXPECT_EQ(fetched.error->code, protocol::ErrorCode::corrupt_message);
@@ -118,10 +118,10 @@ TEST(FetchedRecords, stop_at_corruption_and_keep_earlier_records) {
 }
 
 TEST(FetchedRecords, partial_last_batch_is_left_for_next_fetch) {
-  Answer answer;
-  answer.add(batch({.base_offset = Offset(0)}, {"whole"})).add(batch({.base_offset = Offset(1)}, {"cut"}));
-  answer.bytes.resize(answer.bytes.size() - 1);
-  const auto fetched = answer.read(0);
+  FakeFetchResponse response;
+  response.add(batch({.base_offset = Offset(0)}, {"whole"})).add(batch({.base_offset = Offset(1)}, {"cut"}));
+  response.bytes.resize(response.bytes.size() - 1);
+  const auto fetched = response.read(0);
   EXPECT_FALSE(fetched.error);
   EXPECT_EQ(fetched.next_offset, 1);
 }
@@ -130,13 +130,13 @@ FetchedPartition decode_up_to(PartitionDecoder& decoder, size_t bytes) { return 
 
 TEST(FetchedRecords, are_decoded_only_up_to_the_budget) {
   const std::string large(100'000, 'x');
-  for (const bool saves_memory : {false, true}) {
-    Answer answer;
-    answer.add(batch({.codec = protocol::Codec::zstd}, {"a" + large, "b" + large, "c" + large}))
+  for (const bool low_memory : {false, true}) {
+    FakeFetchResponse response;
+    response.add(batch({.codec = protocol::Codec::zstd}, {"a" + large, "b" + large, "c" + large}))
         .add(batch(transactional(3, 7), {"void"}))
         .add(batch({.base_offset = Offset(4)}, {"d" + large}))
         .aborted(7, 3);
-    auto decoder = answer.decoder({.isolation = Isolation::read_committed, .saves_memory = saves_memory});
+    auto decoder = response.decoder({.isolation = Isolation::read_committed, .low_memory = low_memory});
     for (const char* first : {"a", "b", "c", "d"}) {
       ASSERT_FALSE(decoder.is_done());
       EXPECT_TRUE(values_of(decode_up_to(decoder, 1000)) == std::vector{first + large}) << first;
@@ -147,8 +147,8 @@ TEST(FetchedRecords, are_decoded_only_up_to_the_budget) {
 }
 
 TEST(FetchedRecords, empty_records_count_their_overhead) {
-  Answer answer;
-  auto decoder = answer.add(batch({}, std::vector<std::string>(1000))).decoder({});
+  FakeFetchResponse response;
+  auto decoder = response.add(batch({}, std::vector<std::string>(1000))).decoder({});
   EXPECT_LE(decode_up_to(decoder, 10 * sizeof(FetchedRecord)).records.size(), 10U);
 }
 
@@ -157,10 +157,10 @@ TEST(FetchedRecords, oversized_records_are_truncated_or_rejected) {
   const std::string large(50'000, 'x');
   builder.append(1000, as_bytes(large), as_bytes(large), std::vector<protocol::RecordHeader>(5000, {"h", {}}));
   builder.append(1000, std::nullopt, as_bytes(std::string_view("small")));
-  Answer answer;
-  answer.add(builder.finish());
+  FakeFetchResponse response;
+  response.add(builder.finish());
 
-  auto truncating = answer.decoder(for_preview({}, 1000));
+  auto truncating = response.decoder(for_preview({}, 1000));
   const FetchedPartition fetched = decode_up_to(truncating, SIZE_MAX);
   ASSERT_THAT(values_of(fetched), ElementsAre(large.substr(0, 1000), "small"));
   const FetchedRecord& record = fetched.records.front();
@@ -170,11 +170,11 @@ TEST(FetchedRecords, oversized_records_are_truncated_or_rejected) {
   EXPECT_LE(record.headers.size() * sizeof record.headers.front(), 1000U);
   EXPECT_EQ(record.headers.size() + record.omitted_headers, 5000U);
 
-  auto exact = answer.decoder({.field_max_bytes = 1000});
-  const FetchedPartition refused = decode_up_to(exact, SIZE_MAX);
-  ASSERT_TRUE(refused.error);
-  EXPECT_EQ(refused.error->code, protocol::ErrorCode::message_too_large);
-  EXPECT_EQ(refused.next_offset, 0);
+  auto exact = response.decoder({.field_max_bytes = 1000});
+  const FetchedPartition rejected = decode_up_to(exact, SIZE_MAX);
+  ASSERT_TRUE(rejected.error);
+  EXPECT_EQ(rejected.error->code, protocol::ErrorCode::message_too_large);
+  EXPECT_EQ(rejected.next_offset, 0);
 }
 
 // protocol::RecordIterator is the reference. The CRC is recomputed, so that only record-level validation is tested.
@@ -186,15 +186,15 @@ TEST(FetchedRecords, corruption_detection_matches_record_iterator) {
   const Bytes intact = builder.finish();
   for (size_t at = protocol::record_batch_header_bytes - 4; at < intact.size(); ++at)
     for (int bit = 0; bit < 8; ++bit) {
-      Answer answer;
-      answer.add(intact).bytes[at] ^= static_cast<std::byte>(1 << bit);
-      protocol::RecordBatchHeader header = protocol::read_batch_header(answer.bytes);
-      header.crc = protocol::batch_crc(answer.bytes);
-      protocol::write_batch_header(answer.bytes, header);
-      protocol::RecordIterator reference(answer.bytes);
+      FakeFetchResponse response;
+      response.add(intact).bytes[at] ^= static_cast<std::byte>(1 << bit);
+      protocol::RecordBatchHeader header = protocol::read_batch_header(response.bytes);
+      header.crc = protocol::batch_crc(response.bytes);
+      protocol::write_batch_header(response.bytes, header);
+      protocol::RecordIterator reference(response.bytes);
       auto next = reference.next();
       while (next && *next != nullptr) next = reference.next();
-      EXPECT_EQ(answer.read(INT64_MIN).error.has_value(), !next) << "byte " << at << ", bit " << bit;
+      EXPECT_EQ(response.read(INT64_MIN).error.has_value(), !next) << "byte " << at << ", bit " << bit;
     }
 }
 
@@ -202,12 +202,12 @@ task<void> poll_record_by_record(runtime::Environment& environment, const int& f
   Cluster cluster(environment, {});
   Fetcher fetcher(cluster, {.poll_max_bytes = 1});
   // The last case seeks backward, so the buffered records must not be returned.
-  for (const auto& [offset, value, sent] : {std::tuple{0, "a", 1}, {1, "b", 1}, {2, "c", 1}, {1, "b", 2}}) {
+  for (const auto& [offset, value, expected_fetches] : {std::tuple{0, "a", 1}, {1, "b", 1}, {2, "c", 1}, {1, "b", 2}}) {
     fetcher.assign(partition, offset);
     const auto fetched = co_await fetcher.poll(0);
     EXPECT_TRUE(fetched && fetched->size() == 1 && values_of(fetched->front()) == std::vector<std::string>{value});
     EXPECT_EQ(fetcher.positions().at(partition), offset + 1);
-    EXPECT_EQ(fetches, sent);
+    EXPECT_EQ(fetches, expected_fetches);
   }
   co_await cluster.close();
 }
@@ -217,14 +217,14 @@ TEST(Fetcher, keeps_the_rest_of_a_response_for_later_polls) {
   const Bytes records = batch({.codec = protocol::Codec::lz4}, {"a", "b", "c", "d"});
   int fetches = 0;
   ScriptedEnvironment environment([&](ScriptedConnection& connection, const ScriptedRequest& request) {
-    if (request.key == protocol::ApiKey::api_versions) return connection.answer(request, all_api_versions());
-    if (request.key == protocol::ApiKey::metadata) return connection.answer(request, only_topic(id));
+    if (request.key == protocol::ApiKey::api_versions) return connection.respond(request, all_api_versions());
+    if (request.key == protocol::ApiKey::metadata) return connection.respond(request, single_topic_metadata(id));
     ++fetches;
     protocol::FetchResponse response;
     auto& topic = response.responses.emplace_back();
     topic.topic_id = id;
     topic.partitions.emplace_back().records = protocol::Records(records);
-    connection.answer(request, response);
+    connection.respond(request, response);
   });
   environment.run([&] { return poll_record_by_record(environment, fetches); });
 }

@@ -14,14 +14,15 @@ namespace moldau::client {
 
 class GroupBudget {
  public:
-  explicit GroupBudget(size_t total_bytes = SIZE_MAX) : left_bytes_(total_bytes), group_max_bytes_(total_bytes / 8) {}
+  explicit GroupBudget(size_t total_bytes = SIZE_MAX)
+      : remaining_bytes_(total_bytes), group_max_bytes_(total_bytes / 8) {}
   explicit GroupBudget(const Cluster& cluster) : GroupBudget(cluster.options().groups_max_bytes) {}
 
   // The bytes still available to the current group.
   [[nodiscard]] size_t free_bytes() const;
   // Charges the current group for `count` entries with `string_bytes` of strings each. Returns false once the budget is
   // exceeded.
-  bool take(size_t count, size_t text_bytes);
+  bool charge(size_t count, size_t string_bytes);
   // Adds the partitions only if they fit in the budget.
   void add(std::vector<TopicPartition>& to, const std::string& topic, std::span<const int32_t> partitions);
 
@@ -33,7 +34,7 @@ class GroupBudget {
  private:
   std::optional<Error> finish(const std::string& group_id);
 
-  size_t left_bytes_;
+  size_t remaining_bytes_;
   size_t group_max_bytes_;
   size_t group_bytes_ = 0;
   bool is_exceeded_ = false;

@@ -23,12 +23,12 @@ struct GroupConsumerOptions {
   Isolation isolation = Isolation::read_uncommitted;
   // Like auto.offset.reset: whether a partition without a valid committed offset starts at the earliest or latest
   // offset.
-  bool begins_at_first_record = false;
+  bool reset_to_earliest = false;
   int64_t heartbeat_interval_ms = 3000;
   int64_t commit_interval_ms = 5000;
   int64_t new_partitions_interval_ms = 10'000;  // how often the group leader checks for new partitions
   // Receives warnings about non-fatal problems, such as records that will be consumed again.
-  std::function<void(const std::string&)> tell = [](const std::string&) {};
+  std::function<void(const std::string&)> on_warning = [](const std::string&) {};
 };
 
 class GroupConsumer {
@@ -37,11 +37,11 @@ class GroupConsumer {
 
   // Heartbeats, commits and rejoins the group as needed. The assignment may change, so call it only after processing
   // the records from poll().
-  task<client_result<>> stay();
+  task<client_result<>> ensure_active();
   // Fetches the assigned partitions, like Fetcher::poll(). If there are none, sleeps for `max_wait_ms`.
   task<client_result<std::vector<FetchedPartition>>> poll(int32_t max_wait_ms);
   // Marks the records before `next_offset` as processed, so that the offset can be committed.
-  void done(const TopicPartition& partition, int64_t next_offset);
+  void mark_processed(const TopicPartition& partition, int64_t next_offset);
   // Stops fetching a partition until the next rebalance.
   void pause(const TopicPartition& partition) { fetcher_.unassign(partition); }
   // Extends the membership by another session timeout, unless the group rebalances first.
@@ -52,7 +52,7 @@ class GroupConsumer {
 
   [[nodiscard]] Cluster& cluster() { return cluster_; }
   // The number of assignments that this member has received.
-  [[nodiscard]] int assignments() const { return assignments_; }
+  [[nodiscard]] int assignment_count() const { return assignment_count_; }
   [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return membership_.assignment(); }
   // The next fetch offset of each unpaused partition.
   [[nodiscard]] const std::map<TopicPartition, int64_t>& positions() const { return fetcher_.positions(); }
@@ -64,9 +64,9 @@ class GroupConsumer {
   };
 
   task<client_result<>> join();
-  task<client_result<>> take_up_partitions();
-  task<client_result<>> begin_anew(std::vector<TopicPartition> partitions);
-  task<client_result<>> restart_out_of_range(std::vector<FetchedPartition>& fetched);
+  task<client_result<>> init_positions();
+  task<client_result<>> reset_offsets(std::vector<TopicPartition> partitions);
+  task<client_result<>> reset_out_of_range(std::vector<FetchedPartition>& fetched);
   task<client_result<>> commit(Cluster& cluster);
   task<client_result<bool>> has_new_partitions();
 
@@ -76,13 +76,13 @@ class GroupConsumer {
   Fetcher fetcher_;
   std::map<TopicPartition, Uncommitted> uncommitted_;
   std::map<TopicPartition, int64_t> committed_;  // covers this member's partitions
-  size_t first_partition_count_ = 0;             // 0 if not known yet
+  size_t initial_partition_count_ = 0;           // 0 if not known yet
   size_t partition_count_ = 0;
-  int assignments_ = 0;
+  int assignment_count_ = 0;
   bool must_join_ = true;
   bool has_positions_ = false;
   int64_t last_commit_us_ = 0;
-  int64_t last_look_us_ = 0;
+  int64_t last_partition_check_us_ = 0;
 };
 
 }  // namespace moldau::client

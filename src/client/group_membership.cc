@@ -33,19 +33,19 @@ ErrorCode code_of(const Response& response) {
 }
 
 // Since version 3, each leaving member has its own error code.
-ErrorCode code_of_leaving(const LeaveGroupResponse& response) {
+ErrorCode leave_group_error(const LeaveGroupResponse& response) {
   if (response.error_code != ErrorCode::none || response.members.empty()) return response.error_code;
   return response.members.front().error_code;
 }
 
-bool means_join_again(ErrorCode code) {
+bool requires_rejoin(ErrorCode code) {
   return code == ErrorCode::rebalance_in_progress || code == ErrorCode::illegal_generation ||
          code == ErrorCode::unknown_member_id || code == ErrorCode::member_id_required;
 }
 
 }  // namespace
 
-void GroupMembership::note(ErrorCode code) {
+void GroupMembership::on_error(ErrorCode code) {
   has_joined_ = false;
   if (code == ErrorCode::unknown_member_id || code == ErrorCode::fenced_instance_id) member_id_.clear();
 }
@@ -57,8 +57,8 @@ task<client_result<>> GroupMembership::join() {
     auto joined = co_await join_once();
     if (joined) co_return joined;
     const Error& error = joined.error();
-    const bool may_pass = error.kind != Error::Kind::server || means_join_again(error.code) || is_worth_retrying(error);
-    if (!may_pass) co_return joined;
+    const bool is_retriable = error.kind != Error::Kind::server || requires_rejoin(error.code) || should_retry(error);
+    if (!is_retriable) co_return joined;
     // KIP-394: the first join only obtains a member id, so retry without backoff.
     if (error.code == ErrorCode::member_id_required) continue;
     if (!co_await cluster_.back_off(deadline_us)) co_return joined;
@@ -73,15 +73,15 @@ task<client_result<>> GroupMembership::join_once() {
   request.member_id = member_id_;
   request.group_instance_id = options_.instance_id;
   request.protocol_type = protocol_type;
-  auto& offered = request.protocols.emplace_back();
-  offered.name = assignor_name;
-  offered.metadata = encode_subscription(options_.topics);
-  MOLDAU_CO_TRY(auto reply, co_await cluster_.call_coordinator<JoinGroupResponse>(options_.group_id, std::move(request),
-                                                                                  code_of<JoinGroupResponse>, INT16_MAX,
-                                                                                  options_.rebalance_timeout_ms));
-  const JoinGroupResponse& joined = reply.message;
+  auto& supported_protocol = request.protocols.emplace_back();
+  supported_protocol.name = assignor_name;
+  supported_protocol.metadata = encode_subscription(options_.topics);
+  MOLDAU_CO_TRY(auto response, co_await cluster_.call_coordinator<JoinGroupResponse>(
+                                   options_.group_id, std::move(request), code_of<JoinGroupResponse>, INT16_MAX,
+                                   options_.rebalance_timeout_ms));
+  const JoinGroupResponse& joined = response.message;
   if (const ErrorCode code = code_of(joined); code != ErrorCode::none) {
-    note(code);
+    on_error(code);
     if (code == ErrorCode::member_id_required) member_id_ = joined.member_id;
     co_return fail(server_error(code, "cannot join group " + options_.group_id));
   }
@@ -95,10 +95,10 @@ task<client_result<>> GroupMembership::join_once() {
 task<client_result<std::map<std::string, int32_t>>> GroupMembership::count_partitions(
     const std::vector<Subscriber>& subscribers) {
   std::map<std::string, int32_t> counts;
-  for (const Subscriber& one : subscribers) {
-    for (const std::string& name : one.topics) {
+  for (const Subscriber& entry : subscribers) {
+    for (const std::string& name : entry.topics) {
       if (counts.contains(name)) continue;
-      cluster_.forget_topic(name);  // partitions may have been added since it was cached
+      cluster_.invalidate_topic(name);  // partitions may have been added since it was cached
       const auto topic = co_await cluster_.topic(name);
       if (topic)
         counts[name] = static_cast<int32_t>((*topic)->partitions.size());
@@ -125,19 +125,19 @@ task<client_result<>> GroupMembership::sync(const JoinGroupResponse& joined) {
                              .topics = decode_subscription(member.metadata)});
     MOLDAU_CO_TRY(const auto counts, co_await count_partitions(subscribers));
     for (const auto& [member_id, partitions] : assign_ranges(std::move(subscribers), counts)) {
-      auto& one = request.assignments.emplace_back();
-      one.member_id = member_id;
-      one.assignment = encode_assignment(partitions);
+      auto& entry = request.assignments.emplace_back();
+      entry.member_id = member_id;
+      entry.assignment = encode_assignment(partitions);
     }
   }
-  MOLDAU_CO_TRY(auto reply, co_await cluster_.call_coordinator<SyncGroupResponse>(options_.group_id, std::move(request),
-                                                                                  code_of<SyncGroupResponse>, INT16_MAX,
-                                                                                  options_.rebalance_timeout_ms));
-  if (const ErrorCode code = code_of(reply.message); code != ErrorCode::none) {
-    note(code);
+  MOLDAU_CO_TRY(auto response, co_await cluster_.call_coordinator<SyncGroupResponse>(
+                                   options_.group_id, std::move(request), code_of<SyncGroupResponse>, INT16_MAX,
+                                   options_.rebalance_timeout_ms));
+  if (const ErrorCode code = code_of(response.message); code != ErrorCode::none) {
+    on_error(code);
     co_return fail(server_error(code, "cannot get an assignment in group " + options_.group_id));
   }
-  assignment_ = decode_assignment(reply.message.assignment);
+  assignment_ = decode_assignment(response.message.assignment);
   has_joined_ = true;
   last_heartbeat_us_ = runtime::Shard::current().now_us();
   co_return client_result<>{};
@@ -152,17 +152,17 @@ task<client_result<bool>> GroupMembership::keep_alive() {
   request.generation_id = generation_;
   request.member_id = member_id_;
   request.group_instance_id = options_.instance_id;
-  MOLDAU_CO_TRY(auto reply, co_await cluster_.call_coordinator<HeartbeatResponse>(options_.group_id, std::move(request),
-                                                                                  code_of<HeartbeatResponse>));
+  MOLDAU_CO_TRY(auto response, co_await cluster_.call_coordinator<HeartbeatResponse>(
+                                   options_.group_id, std::move(request), code_of<HeartbeatResponse>));
   last_heartbeat_us_ = now_us;
-  const ErrorCode code = code_of(reply.message);
+  const ErrorCode code = code_of(response.message);
   if (code == ErrorCode::none) co_return true;
-  note(code);
-  if (means_join_again(code)) co_return false;
+  on_error(code);
+  if (requires_rejoin(code)) co_return false;
   co_return fail(server_error(code, "heartbeat failed for group " + options_.group_id));
 }
 
-task<client_result<>> GroupMembership::leave_through(Cluster& cluster) {
+task<client_result<>> GroupMembership::leave_via(Cluster& cluster) {
   if (member_id_.empty()) co_return client_result<>{};
   protocol::LeaveGroupRequest request;
   request.group_id = options_.group_id;
@@ -170,10 +170,10 @@ task<client_result<>> GroupMembership::leave_through(Cluster& cluster) {
   auto& self = request.members.emplace_back();
   self.member_id = member_id_;
   self.group_instance_id = options_.instance_id;
-  note(ErrorCode::unknown_member_id);
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_coordinator<LeaveGroupResponse>(options_.group_id, std::move(request),
-                                                                                  code_of_leaving));
-  const ErrorCode code = code_of_leaving(reply.message);
+  on_error(ErrorCode::unknown_member_id);
+  MOLDAU_CO_TRY(auto response, co_await cluster.call_coordinator<LeaveGroupResponse>(
+                                   options_.group_id, std::move(request), leave_group_error));
+  const ErrorCode code = leave_group_error(response.message);
   if (code != ErrorCode::none && code != ErrorCode::unknown_member_id)  // an unknown member has already left
     co_return fail(server_error(code, "cannot leave group " + options_.group_id));
   co_return client_result<>{};

@@ -37,9 +37,9 @@ class GroupMembership {
   // Sends a heartbeat if one is due. Returns false if the generation has ended: stop consuming and call join().
   task<client_result<bool>> keep_alive();
   // Leaves the group. This also removes a static member, which otherwise stays until its session expires.
-  task<client_result<>> leave() { return leave_through(cluster_); }
+  task<client_result<>> leave() { return leave_via(cluster_); }
   // Like leave(), for when this member's own Cluster has been canceled.
-  task<client_result<>> leave_through(Cluster& cluster);
+  task<client_result<>> leave_via(Cluster& cluster);
 
   [[nodiscard]] bool has_joined() const { return has_joined_; }
   // Whether this member is the group leader, which computes the assignment. Its rejoining triggers a rebalance.
@@ -58,7 +58,7 @@ class GroupMembership {
   task<client_result<>> sync(const protocol::JoinGroupResponse& joined);
   task<client_result<std::map<std::string, int32_t>>> count_partitions(const std::vector<Subscriber>& subscribers);
   // Updates the membership state for an error code.
-  void note(protocol::ErrorCode code);
+  void on_error(protocol::ErrorCode code);
 
   Cluster& cluster_;
   GroupMembershipOptions options_;

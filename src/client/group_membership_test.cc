@@ -38,9 +38,9 @@ struct Coordinator {
   std::map<std::string, int32_t> topics{{"t", 3}};
   std::vector<protocol::JoinGroupResponse::JoinGroupResponseMember> others;  // the other members
   std::string leader = "member-1";
-  std::vector<TopicPartition> given;
-  std::deque<ErrorCode> join_refusals, sync_refusals, heartbeat_refusals, leave_refusals;
-  ErrorCode refusal_of_leaving_member = ErrorCode::none;
+  std::vector<TopicPartition> forced_assignment;
+  std::deque<ErrorCode> join_errors, sync_errors, heartbeat_errors, leave_errors;
+  ErrorCode member_leave_error = ErrorCode::none;
 
   std::vector<std::string> joins;                               // member id of each join, "-" if empty
   std::vector<std::string> leaves;                              // member id and instance id
@@ -52,41 +52,42 @@ struct Coordinator {
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
     switch (request.key) {
       case ApiKey::api_versions:
-        return connection.answer(request, all_api_versions());
+        return connection.respond(request, all_api_versions());
       case ApiKey::metadata:
-        return connection.answer(request, metadata(decode<protocol::MetadataRequest>(request)));
+        return connection.respond(request, metadata(decode<protocol::MetadataRequest>(request)));
       case ApiKey::find_coordinator: {
         ++lookups;
-        return connection.answer(request, only_coordinator());
+        return connection.respond(request, scripted_coordinator());
       }
       case ApiKey::join_group:
-        return connection.answer(request, join(decode<protocol::JoinGroupRequest>(request)));
+        return connection.respond(request, join(decode<protocol::JoinGroupRequest>(request)));
       case ApiKey::sync_group:
-        return connection.answer(request, sync(decode<protocol::SyncGroupRequest>(request)));
+        return connection.respond(request, sync(decode<protocol::SyncGroupRequest>(request)));
       case ApiKey::heartbeat: {
         const auto heartbeat = decode<protocol::HeartbeatRequest>(request);
         EXPECT_EQ(heartbeat.generation_id, generation);
         ++heartbeats;
-        return connection.answer(request, with_code<protocol::HeartbeatResponse>(take(heartbeat_refusals)));
+        return connection.respond(request,
+                                  with_code<protocol::HeartbeatResponse>(next_injected_error(heartbeat_errors)));
       }
       case ApiKey::leave_group: {
         const auto leaving = decode<protocol::LeaveGroupRequest>(request).members.at(0);
         leaves.push_back(leaving.member_id + " " + leaving.group_instance_id.value_or("-"));
-        auto response = with_code<protocol::LeaveGroupResponse>(take(leave_refusals));
-        response.members.emplace_back().error_code = refusal_of_leaving_member;
-        return connection.answer(request, response);
+        auto response = with_code<protocol::LeaveGroupResponse>(next_injected_error(leave_errors));
+        response.members.emplace_back().error_code = member_leave_error;
+        return connection.respond(request, response);
       }
       default:
         return connection.end();
     }
   }
 
-  protocol::MetadataResponse metadata(const protocol::MetadataRequest& asked) const {
-    protocol::MetadataResponse response = only_broker();
-    for (const auto& one : asked.topics.value()) {
+  protocol::MetadataResponse metadata(const protocol::MetadataRequest& request) const {
+    protocol::MetadataResponse response = single_broker_metadata();
+    for (const auto& entry : request.topics.value()) {
       auto& topic = response.topics.emplace_back();
-      topic.name = *one.name;
-      const auto found = topics.find(*one.name);
+      topic.name = *entry.name;
+      const auto found = topics.find(*entry.name);
       if (found == topics.end()) topic.error_code = ErrorCode::unknown_topic_or_partition;
       for (int32_t i = 0; found != topics.end() && i < found->second; ++i) {
         auto& partition = topic.partitions.emplace_back();
@@ -99,10 +100,10 @@ struct Coordinator {
 
   protocol::JoinGroupResponse join(const protocol::JoinGroupRequest& request) {
     joins.push_back(request.member_id.empty() ? "-" : request.member_id);
-    const ErrorCode refusal = take(join_refusals);
-    auto response = with_code<protocol::JoinGroupResponse>(refusal);
+    const ErrorCode error = next_injected_error(join_errors);
+    auto response = with_code<protocol::JoinGroupResponse>(error);
     response.member_id = "member-1";
-    if (refusal != ErrorCode::none) return response;
+    if (error != ErrorCode::none) return response;
     response.generation_id = ++generation;
     response.protocol_name = request.protocols.at(0).name;
     response.leader = leader;
@@ -117,46 +118,48 @@ struct Coordinator {
 
   protocol::SyncGroupResponse sync(const protocol::SyncGroupRequest& request) {
     assigned.clear();
-    for (const auto& one : request.assignments) assigned[one.member_id] = decode_assignment(one.assignment);
-    auto response = with_code<protocol::SyncGroupResponse>(take(sync_refusals));
-    response.assignment = encode_assignment(given.empty() ? assigned[request.member_id] : given);
+    for (const auto& entry : request.assignments) assigned[entry.member_id] = decode_assignment(entry.assignment);
+    auto response = with_code<protocol::SyncGroupResponse>(next_injected_error(sync_errors));
+    response.assignment =
+        encode_assignment(forced_assignment.empty() ? assigned[request.member_id] : forced_assignment);
     return response;
   }
 };
 
-using Story = std::function<task<void>(GroupMembership&)>;
+using MemberScenario = std::function<task<void>(GroupMembership&)>;
 
-task<void> live(ScriptedEnvironment& environment, const Story& story, GroupMembershipOptions options) {
+task<void> run_member(ScriptedEnvironment& environment, const MemberScenario& scenario,
+                      GroupMembershipOptions options) {
   ClusterOptions cluster_options;
   cluster_options.bootstrap = {{"script", 9092}};
   cluster_options.retry_backoff_ms = 1;
   Cluster cluster(environment, cluster_options);
   {
     GroupMembership member(cluster, std::move(options));
-    co_await story(member);
+    co_await scenario(member);
   }
   co_await cluster.close();
 }
 
 // Heartbeats are always due.
-void as_member(Coordinator& coordinator, const Story& story,
+void as_member(Coordinator& coordinator, const MemberScenario& scenario,
                GroupMembershipOptions options = {.group_id = "g", .topics = {"t"}, .heartbeat_interval_ms = 0}) {
   ScriptedEnvironment environment([&coordinator](ScriptedConnection& connection, const ScriptedRequest& request) {
     coordinator(connection, request);
   });
-  environment.run([&]() -> task<void> { return live(environment, story, options); });
+  environment.run([&]() -> task<void> { return run_member(environment, scenario, options); });
 }
 
-const std::vector<TopicPartition> all_of_t = {{"t", 0}, {"t", 1}, {"t", 2}};
+const std::vector<TopicPartition> all_test_partitions = {{"t", 0}, {"t", 1}, {"t", 2}};
 
 TEST(GroupMembership, rejoins_with_assigned_member_id_and_leads_single_member_group) {
   Coordinator coordinator;
-  coordinator.join_refusals = {ErrorCode::member_id_required};
+  coordinator.join_errors = {ErrorCode::member_id_required};
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
     EXPECT_EQ(member.generation(), -1);
     EXPECT_TRUE(co_await member.join());
     EXPECT_TRUE(member.has_joined());
-    EXPECT_EQ(member.assignment(), all_of_t);
+    EXPECT_EQ(member.assignment(), all_test_partitions);
     EXPECT_EQ(member.self().generation, 1);
     EXPECT_EQ(member.self().member_id, "member-1");
   });
@@ -179,7 +182,7 @@ TEST(GroupMembership, leader_assigns_existing_topics_to_all_members) {
 TEST(GroupMembership, follower_receives_assignment_without_computing_one) {
   Coordinator coordinator;
   coordinator.leader = "member-9";
-  coordinator.given = {{"t", 2}};
+  coordinator.forced_assignment = {{"t", 2}};
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
     EXPECT_TRUE(co_await member.join());
     EXPECT_THAT(member.assignment(), ElementsAre(TopicPartition{"t", 2}));
@@ -189,14 +192,14 @@ TEST(GroupMembership, follower_receives_assignment_without_computing_one) {
 
 TEST(GroupMembership, rediscovers_moved_coordinator_and_waits_while_it_loads) {
   Coordinator coordinator;
-  coordinator.join_refusals = {ErrorCode::not_coordinator, ErrorCode::coordinator_load_in_progress};
+  coordinator.join_errors = {ErrorCode::not_coordinator, ErrorCode::coordinator_load_in_progress};
   as_member(coordinator, [](GroupMembership& member) -> task<void> { EXPECT_TRUE(co_await member.join()); });
   EXPECT_EQ(coordinator.lookups, 3);
 }
 
 TEST(GroupMembership, rejoins_after_rebalance_between_join_and_sync) {
   Coordinator coordinator;
-  coordinator.sync_refusals = {ErrorCode::rebalance_in_progress, ErrorCode::unknown_member_id};
+  coordinator.sync_errors = {ErrorCode::rebalance_in_progress, ErrorCode::unknown_member_id};
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
     EXPECT_TRUE(co_await member.join());
     EXPECT_EQ(member.generation(), 3);
@@ -206,7 +209,7 @@ TEST(GroupMembership, rejoins_after_rebalance_between_join_and_sync) {
 
 TEST(GroupMembership, non_retriable_error_fails_join_immediately) {
   Coordinator coordinator;
-  coordinator.join_refusals = {ErrorCode::group_authorization_failed};
+  coordinator.join_errors = {ErrorCode::group_authorization_failed};
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
     const auto joined = co_await member.join();
     EXPECT_FALSE(joined);
@@ -224,14 +227,14 @@ TEST(GroupMembership, sends_a_heartbeat_when_one_is_due_and_not_before) {
     EXPECT_TRUE(*co_await member.keep_alive());
     EXPECT_EQ(coordinator.heartbeats, 1);
   });
-  Coordinator patient;
-  as_member(patient,
+  Coordinator idle_coordinator;
+  as_member(idle_coordinator,
             [](GroupMembership& member) -> task<void> {
               EXPECT_TRUE(co_await member.join());
               EXPECT_TRUE(*co_await member.keep_alive());
             },
             {.group_id = "g", .topics = {"t"}, .heartbeat_interval_ms = 3'600'000});
-  EXPECT_EQ(patient.heartbeats, 0);
+  EXPECT_EQ(idle_coordinator.heartbeats, 0);
 }
 
 // The member id is kept if the coordinator still knows it; otherwise the group would wait for a member that never
@@ -241,7 +244,7 @@ TEST(GroupMembership, rejoins_when_generation_ends) {
        {std::pair(ErrorCode::rebalance_in_progress, "member-1"), std::pair(ErrorCode::illegal_generation, "member-1"),
         std::pair(ErrorCode::unknown_member_id, "-")}) {
     Coordinator coordinator;
-    coordinator.heartbeat_refusals = {code};
+    coordinator.heartbeat_errors = {code};
     as_member(coordinator, [](GroupMembership& member) -> task<void> {
       EXPECT_TRUE(co_await member.join());
       EXPECT_FALSE(*co_await member.keep_alive());
@@ -255,14 +258,14 @@ TEST(GroupMembership, rejoins_when_generation_ends) {
 
 TEST(GroupMembership, fenced_static_member_does_not_reclaim_instance_id) {
   Coordinator coordinator;
-  coordinator.heartbeat_refusals = {ErrorCode::fenced_instance_id};
-  coordinator.join_refusals = {ErrorCode::none, ErrorCode::fenced_instance_id};
+  coordinator.heartbeat_errors = {ErrorCode::fenced_instance_id};
+  coordinator.join_errors = {ErrorCode::none, ErrorCode::fenced_instance_id};
   as_member(coordinator,
             [](GroupMembership& member) -> task<void> {
               EXPECT_TRUE(co_await member.join());
-              const auto kept = co_await member.keep_alive();
-              EXPECT_FALSE(kept.has_value());
-              EXPECT_EQ(kept.error().code, ErrorCode::fenced_instance_id);
+              const auto heartbeat_result = co_await member.keep_alive();
+              EXPECT_FALSE(heartbeat_result.has_value());
+              EXPECT_EQ(heartbeat_result.error().code, ErrorCode::fenced_instance_id);
               EXPECT_FALSE(co_await member.join());
             },
             {.group_id = "g", .instance_id = "i", .topics = {"t"}, .heartbeat_interval_ms = 0});
@@ -287,13 +290,13 @@ TEST(GroupMembership, sends_leave_group_once_and_only_after_joining) {
 
 // Since version 3, the response has an error code per member (KIP-345).
 TEST(GroupMembership, leave_reports_member_errors_except_unknown_member_id) {
-  for (const auto& [code, is_out] :
+  for (const auto& [code, has_left] :
        {std::pair(ErrorCode::fenced_instance_id, false), std::pair(ErrorCode::unknown_member_id, true)}) {
     Coordinator coordinator;
-    coordinator.refusal_of_leaving_member = code;
-    as_member(coordinator, [is_out](GroupMembership& member) -> task<void> {
+    coordinator.member_leave_error = code;
+    as_member(coordinator, [has_left](GroupMembership& member) -> task<void> {
       EXPECT_TRUE(co_await member.join());
-      EXPECT_EQ((co_await member.leave()).has_value(), is_out);
+      EXPECT_EQ((co_await member.leave()).has_value(), has_left);
     });
   }
 }

@@ -88,29 +88,29 @@ GroupDescription description_of(const protocol::DescribeGroupsResponse::Describe
 
 // Returns the coordinator's entry for the group, which may carry an error code.
 template <class Response>
-task<client_result<typename Response::DescribedGroup>> ask_coordinator(Cluster& cluster, std::string group_id,
-                                                                       AnyRequest request) {
-  MOLDAU_CO_TRY(auto reply,
+task<client_result<typename Response::DescribedGroup>> describe_at_coordinator(Cluster& cluster, std::string group_id,
+                                                                               AnyRequest request) {
+  MOLDAU_CO_TRY(auto decoded,
                 co_await cluster.call_coordinator<Response>(group_id, std::move(request), [](const Response& response) {
                   return response.groups.empty() ? ErrorCode::none : response.groups.front().error_code;
                 }));
-  if (reply.message.groups.empty())
+  if (decoded.message.groups.empty())
     co_return fail(server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id));
-  co_return std::move(reply.message.groups.front());
+  co_return std::move(decoded.message.groups.front());
 }
 
 // Describes a KIP-848 consumer group, which DescribeGroups does not support.
 task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, std::string group_id) {
   protocol::ConsumerGroupDescribeRequest request;
   request.group_ids = {group_id};
-  MOLDAU_CO_TRY(auto group, co_await ask_coordinator<protocol::ConsumerGroupDescribeResponse>(cluster, group_id,
-                                                                                              std::move(request)));
+  MOLDAU_CO_TRY(auto group, co_await describe_at_coordinator<protocol::ConsumerGroupDescribeResponse>(
+                                cluster, group_id, std::move(request)));
   if (group.error_code != ErrorCode::none)
     co_return fail(
         server_error(group.error_code, "cannot describe group " + group_id, group.error_message.value_or("")));
   GroupBudget budget(cluster);
   GroupDescription description = description_of(group, budget);
-  if (auto excess = budget.finish(description)) co_return fail(*std::move(excess));
+  if (auto budget_error = budget.finish(description)) co_return fail(*std::move(budget_error));
   co_return description;
 }
 
@@ -118,15 +118,15 @@ task<client_result<GroupList>> list_groups_at(Cluster& cluster, const protocol::
   GroupList list;
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
-    MOLDAU_CO_TRY(auto reply, co_await connection->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
-    const ErrorCode error = reply.message.error_code;
+    MOLDAU_CO_TRY(auto decoded, co_await connection->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
+    const ErrorCode error = decoded.message.error_code;
     const std::string subject = fmt::format("cannot list the groups at {}", connection->address());
     if (error == protocol::ResponseBudget::too_large)
       list.error = server_error(error, subject,
                                 "the list is incomplete; delete unused groups, or raise the broker's memory limit");
     else if (error != ErrorCode::none)
       co_return fail(server_error(error, subject));
-    for (auto& group : reply.message.groups) {
+    for (auto& group : decoded.message.groups) {
       list.groups.push_back({.id = std::move(group.group_id),
                              .protocol_type = std::move(group.protocol_type),
                              .state = std::move(group.group_state),
@@ -140,22 +140,22 @@ task<client_result<GroupList>> list_groups_at(Cluster& cluster, const protocol::
 }  // namespace
 
 task<client_result<GroupList>> list_groups(Cluster& cluster) {
-  return ask_brokers(cluster, std::vector<std::string>{}, list_groups_at);
+  return query_brokers(cluster, std::vector<std::string>{}, list_groups_at);
 }
 
 namespace {
 
 // Describes a non-classic group, which DescribeGroups does not support.
-task<client_result<GroupDescription>> describe_newer_group(Cluster& cluster, std::string group_id) {
+task<client_result<GroupDescription>> describe_non_classic_group(Cluster& cluster, std::string group_id) {
   Error not_found = server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id);
   bool has_reason = false;
   for (const auto describe : {describe_consumer_group, describe_share_group, describe_streams_group}) {
-    auto described = co_await describe(cluster, group_id);
-    if (described) co_return described;
+    auto details = co_await describe(cluster, group_id);
+    if (details) co_return details;
     // A broker that does not support a group type cannot have a group of that type.
-    const Error& error = described.error();
+    const Error& error = details.error();
     if (error.kind == Error::Kind::unsupported || error.code == ErrorCode::unsupported_version) continue;
-    if (error.code != ErrorCode::group_id_not_found) co_return described;
+    if (error.code != ErrorCode::group_id_not_found) co_return details;
     if (!has_reason) not_found = error;
     has_reason = true;
   }
@@ -167,12 +167,12 @@ task<client_result<GroupDescription>> describe_newer_group(Cluster& cluster, std
 task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::string group_id) {
   protocol::DescribeGroupsRequest request;
   request.groups = {group_id};
-  MOLDAU_CO_TRY(const auto group,
-                co_await ask_coordinator<protocol::DescribeGroupsResponse>(cluster, group_id, std::move(request)));
+  MOLDAU_CO_TRY(const auto group, co_await describe_at_coordinator<protocol::DescribeGroupsResponse>(
+                                      cluster, group_id, std::move(request)));
   const bool is_not_classic = group.error_code == ErrorCode::group_id_not_found || group.group_state == "Dead";
   GroupDescription description;
   if (is_not_classic) {
-    MOLDAU_CO_TRY(description, co_await describe_newer_group(cluster, group_id));
+    MOLDAU_CO_TRY(description, co_await describe_non_classic_group(cluster, group_id));
   } else {
     if (group.error_code != ErrorCode::none) {
       co_return fail(server_error(group.error_code, "cannot describe group " + group_id,
@@ -180,7 +180,7 @@ task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::stri
     }
     GroupBudget budget(cluster);
     description = description_of(group, budget);
-    if (auto excess = budget.finish(description)) co_return fail(*std::move(excess));
+    if (auto budget_error = budget.finish(description)) co_return fail(*std::move(budget_error));
   }
   std::ranges::sort(description.members, {}, &GroupMember::id);
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster.group_coordinator(group_id));
@@ -195,7 +195,7 @@ template <class Topics>
 std::vector<CommittedOffset> offsets_in(const Topics& topics, GroupBudget& budget) {
   std::vector<CommittedOffset> offsets;
   for (const auto& topic : topics) {
-    if (!budget.take(topic.partitions.size(), topic.name.size())) break;
+    if (!budget.charge(topic.partitions.size(), topic.name.size())) break;
     for (const auto& partition : topic.partitions) {
       if (partition.error_code != ErrorCode::none || partition.committed_offset < 0) continue;
       offsets.push_back({.partition = {topic.name, partition.partition_index},
@@ -211,7 +211,7 @@ std::vector<CommittedOffset> offsets_in(const Topics& topics, GroupBudget& budge
 bool has_unstable(const protocol::OffsetFetchResponse& response) {
   const auto is_unstable = [](const auto& topic) {
     return std::ranges::any_of(topic.partitions,
-                               [](const auto& one) { return one.error_code == ErrorCode::unstable_offset_commit; });
+                               [](const auto& entry) { return entry.error_code == ErrorCode::unstable_offset_commit; });
   };
   return std::ranges::any_of(response.topics, is_unstable) ||
          std::ranges::any_of(response.groups,
@@ -226,29 +226,29 @@ task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clu
   protocol::OffsetFetchRequest request;
   request.group_id = group_id;
   request.topics.reset();
-  auto& wanted = request.groups.emplace_back();
-  wanted.group_id = group_id;
-  wanted.topics.reset();
+  auto& group_request = request.groups.emplace_back();
+  group_request.group_id = group_id;
+  group_request.topics.reset();
   request.require_stable = isolation == Isolation::read_committed;
   const auto code_of = [](const Response& response) {
     if (has_unstable(response)) return ErrorCode::unstable_offset_commit;
     return response.groups.empty() ? response.error_code : response.groups.front().error_code;
   };
   const int64_t deadline_us = cluster.retry_deadline_us();
-  Reply<Response> reply;
+  DecodedResponse<Response> decoded;
   while (true) {
-    MOLDAU_CO_TRY(reply,
+    MOLDAU_CO_TRY(decoded,
                   co_await cluster.call_coordinator<Response>(group_id, request, code_of, last_version_with_names));
-    const ErrorCode code = code_of(reply.message);
+    const ErrorCode code = code_of(decoded.message);
     if (code == ErrorCode::none) break;
     if (code != ErrorCode::unstable_offset_commit || !co_await cluster.back_off(deadline_us))
       co_return fail(server_error(code, "offsets of group " + group_id));
   }
   GroupBudget budget(cluster);
-  std::vector<CommittedOffset> offsets = reply.version >= 8 && !reply.message.groups.empty()
-                                             ? offsets_in(reply.message.groups.front().topics, budget)
-                                             : offsets_in(reply.message.topics, budget);
-  if (auto excess = budget.finish(group_id, offsets)) co_return fail(*std::move(excess));
+  std::vector<CommittedOffset> offsets = decoded.version >= 8 && !decoded.message.groups.empty()
+                                             ? offsets_in(decoded.message.groups.front().topics, budget)
+                                             : offsets_in(decoded.message.topics, budget);
+  if (auto budget_error = budget.finish(group_id, offsets)) co_return fail(*std::move(budget_error));
   co_return offsets;
 }
 
@@ -267,51 +267,52 @@ static task<client_result<std::map<std::string, CoordinatedGroup>>> describe_lis
       {std::string(streams_group_type), &streams_groups}};
   for (const auto& group : listed) {
     const std::string type = group.group_type.empty() ? "classic" : group.group_type;
-    const auto same = by_type.find(type);
-    if (same == by_type.end()) continue;
-    same->second->push_back(group.group_id);
+    const auto ids_for_type = by_type.find(type);
+    if (ids_for_type == by_type.end()) continue;
+    ids_for_type->second->push_back(group.group_id);
     if (type == share_group_type) continue;
     groups[group.group_id].description = {.id = group.group_id, .state = group.group_state, .type = type};
-    auto& wanted = fetch_offsets.groups.emplace_back();
-    wanted.group_id = group.group_id;
-    wanted.topics.reset();
+    auto& group_request = fetch_offsets.groups.emplace_back();
+    group_request.group_id = group.group_id;
+    group_request.topics.reset();
   }
-  const auto describe = [&groups, &broker, &budget](auto& described) {
-    CoordinatedGroup& group = groups[described.group_id];
-    if (described.error_code == ErrorCode::none)
-      group.description = description_of(described, budget);
+  const auto describe = [&groups, &broker, &budget](auto& details) {
+    CoordinatedGroup& group = groups[details.group_id];
+    if (details.error_code == ErrorCode::none)
+      group.description = description_of(details, budget);
     else
-      group.error = server_error(described.error_code, "cannot describe group " + described.group_id);
-    if (auto excess = budget.finish(group.description)) group.error = std::move(excess);
+      group.error = server_error(details.error_code, "cannot describe group " + details.group_id);
+    if (auto budget_error = budget.finish(group.description)) group.error = std::move(budget_error);
     group.description.coordinator = broker->address();
   };
   if (!describe_classic.groups.empty()) {
-    MOLDAU_CO_TRY(auto reply, co_await broker->call<protocol::DescribeGroupsResponse>(std::move(describe_classic)));
-    for (auto& described : reply.message.groups) describe(described);
+    MOLDAU_CO_TRY(auto decoded, co_await broker->call<protocol::DescribeGroupsResponse>(std::move(describe_classic)));
+    for (auto& details : decoded.message.groups) describe(details);
   }
   if (!describe_consumer.group_ids.empty()) {
-    MOLDAU_CO_TRY(auto reply,
+    MOLDAU_CO_TRY(auto decoded,
                   co_await broker->call<protocol::ConsumerGroupDescribeResponse>(std::move(describe_consumer)));
-    for (auto& described : reply.message.groups) describe(described);
+    for (auto& details : decoded.message.groups) describe(details);
   }
   if (!streams_groups.empty()) {
-    MOLDAU_CO_TRY(auto described, co_await streams_groups_coordinated_by(broker, std::move(streams_groups), budget));
-    for (CoordinatedGroup& group : described) groups[group.description.id] = std::move(group);
+    MOLDAU_CO_TRY(auto details, co_await streams_groups_coordinated_by(broker, std::move(streams_groups), budget));
+    for (CoordinatedGroup& group : details) groups[group.description.id] = std::move(group);
   }
   if (!fetch_offsets.groups.empty()) {
-    MOLDAU_CO_TRY(auto reply, co_await broker->call<protocol::OffsetFetchResponse>(std::move(fetch_offsets), 0,
-                                                                                   last_version_with_names));
-    for (const auto& answer : reply.message.groups) {
-      CoordinatedGroup& group = groups[answer.group_id];
-      group.offsets = offsets_in(answer.topics, budget);
-      if (auto excess = budget.finish(answer.group_id, group.offsets)) group.error = std::move(excess);
-      if (answer.error_code != ErrorCode::none)
-        group.error = server_error(answer.error_code, "offsets of group " + answer.group_id);
+    MOLDAU_CO_TRY(auto decoded, co_await broker->call<protocol::OffsetFetchResponse>(std::move(fetch_offsets), 0,
+                                                                                     last_version_with_names));
+    for (const auto& group_response : decoded.message.groups) {
+      CoordinatedGroup& group = groups[group_response.group_id];
+      group.offsets = offsets_in(group_response.topics, budget);
+      if (auto budget_error = budget.finish(group_response.group_id, group.offsets))
+        group.error = std::move(budget_error);
+      if (group_response.error_code != ErrorCode::none)
+        group.error = server_error(group_response.error_code, "offsets of group " + group_response.group_id);
     }
   }
   if (!share_groups.empty()) {
-    MOLDAU_CO_TRY(auto described, co_await share_groups_coordinated_by(broker, std::move(share_groups), budget));
-    for (CoordinatedGroup& group : described) groups[group.description.id] = std::move(group);
+    MOLDAU_CO_TRY(auto details, co_await share_groups_coordinated_by(broker, std::move(share_groups), budget));
+    for (CoordinatedGroup& group : details) groups[group.description.id] = std::move(group);
   }
   co_return groups;
 }
@@ -344,9 +345,9 @@ task<client_result<>> commit_offsets(Cluster& cluster, std::string group_id, std
   protocol::OffsetCommitRequest request;
   request.group_id = group_id;
   add_offsets(request, std::move(offsets), std::move(member));
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_coordinator<Response>(group_id, request, first_error<Response>,
-                                                                        last_version_with_names));
-  for (const auto& topic : reply.message.topics) {
+  MOLDAU_CO_TRY(auto decoded, co_await cluster.call_coordinator<Response>(group_id, request, first_error<Response>,
+                                                                          last_version_with_names));
+  for (const auto& topic : decoded.message.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.error_code == ErrorCode::none) continue;
       co_return fail(server_error(partition.error_code, fmt::format("cannot set the offset of group {} for {}-{}",
@@ -363,8 +364,8 @@ task<client_result<>> delete_group(Cluster& cluster, std::string group_id) {
   const auto code_of = [](const Response& response) {
     return response.results.empty() ? ErrorCode::none : response.results.front().error_code;
   };
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_coordinator<Response>(group_id, request, code_of));
-  if (const ErrorCode code = code_of(reply.message); code != ErrorCode::none)
+  MOLDAU_CO_TRY(auto decoded, co_await cluster.call_coordinator<Response>(group_id, request, code_of));
+  if (const ErrorCode code = code_of(decoded.message); code != ErrorCode::none)
     co_return fail(server_error(code, fmt::format("cannot delete group {}", group_id)));
   co_return client_result<>{};
 }

@@ -19,7 +19,7 @@ struct ListedGroup {
 };
 
 // The member epoch of a static member that has temporarily left a consumer group and keeps its partitions (KIP-848).
-inline constexpr int32_t away_epoch = -2;
+inline constexpr int32_t static_leave_epoch = -2;
 
 struct GroupMember {
   std::string id;
@@ -54,7 +54,7 @@ struct CommittedOffset {
   int64_t offset = -1;  // for share groups, the share-partition start offset
   int32_t leader_epoch = -1;
   std::string metadata;
-  std::optional<int64_t> left;  // share groups only: number of unfinished records, or -1 if unknown
+  std::optional<int64_t> lag;  // share groups only: number of unfinished records, or -1 if unknown
 };
 
 struct CoordinatedGroup {

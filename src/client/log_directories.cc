@@ -21,10 +21,14 @@ static client_result<std::vector<LogDirectoryMetadata>> directories_in(const Des
   if (response.error_code != protocol::ErrorCode::none)
     return fail(server_error(response.error_code, "cannot list the log directories"));
   std::vector<LogDirectoryMetadata> directories;
-  for (const auto& told : response.results) {
-    auto& directory = directories.emplace_back(
-        LogDirectoryMetadata{told.log_dir, told.error_code, told.total_bytes, told.usable_bytes, told.is_cordoned, {}});
-    for (const auto& topic : told.topics)
+  for (const auto& dir_result : response.results) {
+    auto& directory = directories.emplace_back(LogDirectoryMetadata{dir_result.log_dir,
+                                                                    dir_result.error_code,
+                                                                    dir_result.total_bytes,
+                                                                    dir_result.usable_bytes,
+                                                                    dir_result.is_cordoned,
+                                                                    {}});
+    for (const auto& topic : dir_result.topics)
       for (const auto& partition : topic.partitions)
         directory.replicas.push_back({topic.name, partition.partition_index, partition.partition_size,
                                       partition.offset_lag, partition.is_future_key});
@@ -33,26 +37,27 @@ static client_result<std::vector<LogDirectoryMetadata>> directories_in(const Des
 }
 
 task<client_result<std::vector<LogDirectoryMetadata>>> log_directories(Cluster& cluster) {
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<DescribeLogDirsResponse>(all_directories()));
-  co_return directories_in(reply.message);
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<DescribeLogDirsResponse>(all_directories()));
+  co_return directories_in(response.message);
 }
 
 task<client_result<std::vector<LogDirectoryMetadata>>> log_directories_of(Cluster& cluster, int32_t broker_id) {
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
-  MOLDAU_CO_TRY(const auto reply, co_await broker->call<DescribeLogDirsResponse>(all_directories()));
-  co_return directories_in(reply.message);
+  MOLDAU_CO_TRY(const auto response, co_await broker->call<DescribeLogDirsResponse>(all_directories()));
+  co_return directories_in(response.message);
 }
 
 task<client_result<>> move_replica(Cluster& cluster, std::string topic, int32_t partition, std::string directory) {
   protocol::AlterReplicaLogDirsRequest request;
-  auto& wanted = request.dirs.emplace_back();
-  wanted.path = directory;
-  auto& moved = wanted.topics.emplace_back();
-  moved.name = topic;
-  moved.partitions = {partition};
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::AlterReplicaLogDirsResponse>(std::move(request)));
-  for (const auto& answer : reply.message.results)
-    for (const auto& entry : answer.partitions)
+  auto& dir_request = request.dirs.emplace_back();
+  dir_request.path = directory;
+  auto& topic_request = dir_request.topics.emplace_back();
+  topic_request.name = topic;
+  topic_request.partitions = {partition};
+  MOLDAU_CO_TRY(const auto response,
+                co_await cluster.call_any<protocol::AlterReplicaLogDirsResponse>(std::move(request)));
+  for (const auto& topic_result : response.message.results)
+    for (const auto& entry : topic_result.partitions)
       if (entry.error_code != protocol::ErrorCode::none)
         co_return fail(
             server_error(entry.error_code, fmt::format("cannot move {}-{} to {}", topic, partition, directory)));

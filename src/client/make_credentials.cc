@@ -15,7 +15,7 @@ using TokenExchange = client_result<std::unique_ptr<sasl::ClientExchange>>;
 
 // Connections on all shards share the tokens, which are owned by the first shard.
 struct SharedTokens {
-  explicit SharedTokens(oauth::TokenSettings with) : settings(std::move(with)) {}
+  explicit SharedTokens(oauth::TokenSettings token_settings) : settings(std::move(token_settings)) {}
 
   const oauth::TokenSettings settings;
   std::optional<oauth::AccessTokens> tokens;

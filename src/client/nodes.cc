@@ -32,23 +32,24 @@ bool QuorumDescription::is_voter(int32_t node_id) const {
 
 // All fetch timestamps come from the leader's clock, so they are comparable.
 std::vector<int32_t> QuorumDescription::missing_voters() const {
-  constexpr int64_t max_silence_ms = 10'000;
+  constexpr int64_t max_fetch_age_ms = 10'000;
   const auto leader = std::ranges::find(voters, leader_id, &QuorumReplica::id);
   std::vector<int32_t> ids;
   for (const QuorumReplica& voter : voters)
-    if (leader != voters.end() && leader->last_fetch_ms - voter.last_fetch_ms > max_silence_ms) ids.push_back(voter.id);
+    if (leader != voters.end() && leader->last_fetch_ms - voter.last_fetch_ms > max_fetch_age_ms)
+      ids.push_back(voter.id);
   return ids;
 }
 
 task<client_result<ClusterDescription>> describe_cluster(Cluster& cluster) {
   protocol::DescribeClusterRequest request;
   request.include_fenced_brokers = true;
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_any<protocol::DescribeClusterResponse>(std::move(request)));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(server_error(reply.message.error_code, "cannot describe the cluster",
-                                reply.message.error_message.value_or("")));
-  ClusterDescription description{.id = std::move(reply.message.cluster_id)};
-  for (auto& broker : reply.message.brokers)
+  MOLDAU_CO_TRY(auto response, co_await cluster.call_any<protocol::DescribeClusterResponse>(std::move(request)));
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, "cannot describe the cluster",
+                                response.message.error_message.value_or("")));
+  ClusterDescription description{.id = std::move(response.message.cluster_id)};
+  for (auto& broker : response.message.brokers)
     description.brokers.push_back({.id = broker.broker_id,
                                    .host = std::move(broker.host),
                                    .port = broker.port,
@@ -73,13 +74,13 @@ static std::vector<QuorumReplica> quorum_replicas(const std::vector<DescribeQuor
 task<client_result<QuorumDescription>> describe_quorum(Cluster& cluster) {
   protocol::DescribeQuorumRequest request;
   request.topics = {{.topic_name = "__cluster_metadata", .partitions = {{.partition_index = 0}}}};
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_any<DescribeQuorumResponse>(std::move(request)));
+  MOLDAU_CO_TRY(auto response, co_await cluster.call_any<DescribeQuorumResponse>(std::move(request)));
   constexpr std::string_view what = "cannot describe the metadata quorum";
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(server_error(reply.message.error_code, what, reply.message.error_message.value_or("")));
-  if (reply.message.topics.empty() || reply.message.topics.front().partitions.empty())
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, what, response.message.error_message.value_or("")));
+  if (response.message.topics.empty() || response.message.topics.front().partitions.empty())
     co_return fail(Error{.kind = Error::Kind::malformed, .message = "the broker did not describe the metadata quorum"});
-  const auto& partition = reply.message.topics.front().partitions.front();
+  const auto& partition = response.message.topics.front().partitions.front();
   if (partition.error_code != ErrorCode::none)
     co_return fail(server_error(partition.error_code, what, partition.error_message.value_or("")));
   co_return QuorumDescription{.leader_id = partition.leader_id,
@@ -92,10 +93,10 @@ task<client_result<QuorumDescription>> describe_quorum(Cluster& cluster) {
 task<client_result<>> unregister_broker(Cluster& cluster, int32_t broker_id) {
   protocol::UnregisterBrokerRequest request;
   request.broker_id = broker_id;
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::UnregisterBrokerResponse>(std::move(request)));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(server_error(reply.message.error_code, fmt::format("cannot unregister broker {}", broker_id),
-                                reply.message.error_message.value_or("")));
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::UnregisterBrokerResponse>(std::move(request)));
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, fmt::format("cannot unregister broker {}", broker_id),
+                                response.message.error_message.value_or("")));
   co_return client_result<>{};
 }
 

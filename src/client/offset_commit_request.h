@@ -20,11 +20,11 @@ void add_offsets(Request& request, std::vector<CommittedOffset> offsets, Committ
   for (CommittedOffset& offset : offsets) {
     if (request.topics.empty() || request.topics.back().name != offset.partition.topic)
       request.topics.emplace_back().name = offset.partition.topic;
-    auto& wanted = request.topics.back().partitions.emplace_back();
-    wanted.partition_index = offset.partition.partition;
-    wanted.committed_offset = offset.offset;
-    wanted.committed_leader_epoch = offset.leader_epoch;
-    wanted.committed_metadata = std::move(offset.metadata);
+    auto& entry = request.topics.back().partitions.emplace_back();
+    entry.partition_index = offset.partition.partition;
+    entry.committed_offset = offset.offset;
+    entry.committed_leader_epoch = offset.leader_epoch;
+    entry.committed_metadata = std::move(offset.metadata);
   }
 }
 

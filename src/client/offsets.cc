@@ -12,19 +12,19 @@ namespace moldau::client {
 namespace {
 
 // Builds one request for the queries at `indexes`.
-protocol::ListOffsetsRequest request_for(const std::vector<OffsetQuery>& queries, const std::vector<size_t>& places,
+protocol::ListOffsetsRequest request_for(const std::vector<OffsetQuery>& queries, const std::vector<size_t>& indexes,
                                          Isolation isolation) {
   protocol::ListOffsetsRequest request;
   request.replica_id = -1;
   request.isolation_level = static_cast<int8_t>(isolation);
   request.timeout_ms = 10'000;
-  for (const size_t place : places) {
-    const OffsetQuery& query = queries[place];
+  for (const size_t index : indexes) {
+    const OffsetQuery& query = queries[index];
     if (request.topics.empty() || request.topics.back().name != query.partition.topic)
       request.topics.emplace_back().name = query.partition.topic;
-    auto& wanted = request.topics.back().partitions.emplace_back();
-    wanted.partition_index = query.partition.partition;
-    wanted.timestamp = query.timestamp;
+    auto& entry = request.topics.back().partitions.emplace_back();
+    entry.partition_index = query.partition.partition;
+    entry.timestamp = query.timestamp;
   }
   return request;
 }
@@ -43,7 +43,7 @@ client_result<int32_t> leader_of(Cluster& cluster, const client_result<TopicPtr>
   }
   const int32_t leader = topic.partitions[static_cast<size_t>(partition.partition)].leader_id;
   if (leader < 0) {
-    cluster.forget_topic(partition.topic);
+    cluster.invalidate_topic(partition.topic);
     return fail(server_error(protocol::ErrorCode::leader_not_available, name_of(partition)));
   }
   return leader;
@@ -55,10 +55,10 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
                                                            Isolation isolation) {
   const int64_t deadline_us = cluster.retry_deadline_us();
   std::vector<FoundOffset> found(queries.size());
-  std::vector<size_t> open(queries.size());
+  std::vector<size_t> pending(queries.size());
   for (size_t i = 0; i < queries.size(); ++i) {
     found[i].partition = queries[i].partition;
-    open[i] = i;
+    pending[i] = i;
   }
   while (true) {
     // A request may list a partition only once, so a second query for it goes into a second request.
@@ -66,60 +66,60 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
     std::map<TopicPartition, int> repeats;
     // Look up each topic only once: a topic with a leaderless partition is not cached, so each lookup sends a request.
     std::map<std::string, client_result<TopicPtr>> topics;
-    for (const size_t place : open) {
-      const std::string& name = queries[place].partition.topic;
+    for (const size_t index : pending) {
+      const std::string& name = queries[index].partition.topic;
       auto topic = topics.find(name);
       if (topic == topics.end()) topic = topics.emplace(name, co_await cluster.topic(name)).first;
-      auto leader = leader_of(cluster, topic->second, queries[place].partition);
+      auto leader = leader_of(cluster, topic->second, queries[index].partition);
       if (leader) {
-        requests[{*leader, repeats[queries[place].partition]++}].push_back(place);
+        requests[{*leader, repeats[queries[index].partition]++}].push_back(index);
       } else if (leader.error().kind == Error::Kind::cannot_connect) {
         co_return fail(std::move(leader).error());
       } else {
-        found[place].error = std::move(leader).error();
+        found[index].error = std::move(leader).error();
       }
     }
-    for (const auto& [target, places] : requests) {
+    for (const auto& [target, indexes] : requests) {
       std::map<TopicPartition, size_t> expected;
-      for (const size_t place : places) {
-        expected[queries[place].partition] = place;
-        found[place].error = Error{
+      for (const size_t index : indexes) {
+        expected[queries[index].partition] = index;
+        found[index].error = Error{
             .kind = Error::Kind::malformed,
-            .message = fmt::format("the ListOffsets response has no entry for {}", name_of(queries[place].partition))};
+            .message = fmt::format("the ListOffsets response has no entry for {}", name_of(queries[index].partition))};
       }
       auto broker = co_await cluster.broker(target.first);
-      result<Reply<protocol::ListOffsetsResponse>, Error> reply =
-          broker ? co_await (*broker)->call<protocol::ListOffsetsResponse>(request_for(queries, places, isolation))
+      result<DecodedResponse<protocol::ListOffsetsResponse>, Error> response =
+          broker ? co_await (*broker)->call<protocol::ListOffsetsResponse>(request_for(queries, indexes, isolation))
                  : fail(Error(broker.error()));
-      if (!reply) {
-        for (const size_t place : places) {
-          found[place].error = reply.error();
-          cluster.forget_topic(queries[place].partition.topic);
+      if (!response) {
+        for (const size_t index : indexes) {
+          found[index].error = response.error();
+          cluster.invalidate_topic(queries[index].partition.topic);
         }
         continue;
       }
-      for (const auto& topic : reply->message.topics) {
-        for (const auto& answer : topic.partitions) {
-          const auto at = expected.find({topic.name, answer.partition_index});
-          if (at == expected.end()) continue;
-          FoundOffset& answered = found[at->second];
-          answered.error.reset();
-          if (answer.error_code != protocol::ErrorCode::none) {
-            answered.error = server_error(answer.error_code, name_of(answered.partition));
-            if (needs_new_metadata(answered.error->code)) cluster.forget_topic(topic.name);
+      for (const auto& topic : response->message.topics) {
+        for (const auto& partition_response : topic.partitions) {
+          const auto match = expected.find({topic.name, partition_response.partition_index});
+          if (match == expected.end()) continue;
+          FoundOffset& entry = found[match->second];
+          entry.error.reset();
+          if (partition_response.error_code != protocol::ErrorCode::none) {
+            entry.error = server_error(partition_response.error_code, name_of(entry.partition));
+            if (needs_metadata_refresh(entry.error->code)) cluster.invalidate_topic(topic.name);
           }
-          answered.offset = answer.offset;
-          answered.timestamp = answer.timestamp;
-          answered.leader_epoch = answer.leader_epoch;
+          entry.offset = partition_response.offset;
+          entry.timestamp = partition_response.timestamp;
+          entry.leader_epoch = partition_response.leader_epoch;
         }
       }
     }
-    std::vector<size_t> again;
-    for (const size_t place : open) {
-      if (found[place].error && is_worth_retrying(*found[place].error)) again.push_back(place);
+    std::vector<size_t> to_retry;
+    for (const size_t index : pending) {
+      if (found[index].error && should_retry(*found[index].error)) to_retry.push_back(index);
     }
-    if (again.empty() || !co_await cluster.back_off(deadline_us)) co_return found;
-    open = std::move(again);
+    if (to_retry.empty() || !co_await cluster.back_off(deadline_us)) co_return found;
+    pending = std::move(to_retry);
   }
 }
 

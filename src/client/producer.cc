@@ -35,7 +35,7 @@ struct Producer::Partition {
   int in_flight = 0;
   int32_t acknowledged_sequence = 0;  // the sequence after the last acknowledged batch
   int32_t next_sequence = 0;          // base sequence of the next batch to be closed
-  bool is_known = false;              // the leader has accepted a batch from this producer
+  bool has_acked_batch = false;       // the leader has accepted a batch from this producer
   bool is_recovering = false;         // in-flight batches must complete before any retry
   runtime::Signal changed;
 };
@@ -54,7 +54,7 @@ size_t size_of(const OutgoingRecord& record) {
 
 // Whether this error proves that the batch was not appended. A leader may return NOT_LEADER_OR_FOLLOWER and other
 // retriable errors even after appending it.
-bool is_refusal(const Error& error) {
+bool is_definite_failure(const Error& error) {
   if (error.kind != Error::Kind::server) return error.kind == Error::Kind::invalid;
   return !protocol::is_retriable(error.code) && error.code != ErrorCode::unknown_server_error;
 }
@@ -82,21 +82,21 @@ Producer::Producer(Cluster& cluster, ProducerOptions options) : cluster_(cluster
 Producer::~Producer() = default;
 
 task<client_result<>> Producer::get_producer_id() {
-  const auto held = co_await initializing_.lock();
+  const auto lock = co_await init_mutex_.lock();
   if (producer_id_ != no_producer_id) co_return client_result<>{};
   const int64_t deadline_us = cluster_.retry_deadline_us();
   while (true) {
     protocol::InitProducerIdRequest request;
     request.transactional_id.reset();
     request.transaction_timeout_ms = 60'000;
-    MOLDAU_CO_TRY(auto reply, co_await cluster_.call_any<protocol::InitProducerIdResponse>(std::move(request)));
-    const ErrorCode code = reply.message.error_code;
+    MOLDAU_CO_TRY(auto response, co_await cluster_.call_any<protocol::InitProducerIdResponse>(std::move(request)));
+    const ErrorCode code = response.message.error_code;
     if (code == ErrorCode::none) {
-      producer_id_ = ProducerId(reply.message.producer_id);
-      producer_epoch_ = ProducerEpoch(reply.message.producer_epoch);
+      producer_id_ = ProducerId(response.message.producer_id);
+      producer_epoch_ = ProducerEpoch(response.message.producer_epoch);
       co_return client_result<>{};
     }
-    if (!is_worth_retrying(code) || !co_await cluster_.back_off(deadline_us))
+    if (!should_retry(code) || !co_await cluster_.back_off(deadline_us))
       co_return fail(server_error(code, "cannot get a producer id"));
   }
 }
@@ -119,7 +119,7 @@ task<client_result<int32_t>> Producer::choose_partition(const OutgoingRecord& re
   co_return sticky->second;
 }
 
-task<client_result<>> Producer::send(OutgoingRecord record, Callback delivered) {
+task<client_result<>> Producer::send(OutgoingRecord record, Callback callback) {
   MOLDAU_ASSERT(!is_closing_);
   if (options_.idempotent && producer_id_ == no_producer_id) MOLDAU_CO_CHECK(co_await get_producer_id());
   MOLDAU_CO_TRY(const int32_t index, co_await choose_partition(record));
@@ -127,7 +127,7 @@ task<client_result<>> Producer::send(OutgoingRecord record, Callback delivered) 
   if (options_.transaction && options_.transaction->admit) MOLDAU_CO_CHECK(co_await options_.transaction->admit(id));
   const size_t bytes = size_of(record);
   while (!fatal_ && buffered_bytes_ > 0 && buffered_bytes_ + bytes > options_.buffer_max_bytes)
-    co_await settled_.wait();
+    co_await batch_completed_.wait();
   if (fatal_) co_return fail(*fatal_);
 
   auto& slot = partitions_[id];
@@ -152,7 +152,7 @@ task<client_result<>> Producer::send(OutgoingRecord record, Callback delivered) 
   Batch& batch = *partition.open;
   batch.builder.append(record.timestamp_ms.value_or(cluster_.environment().wall_clock_ms()), view_of(record.key),
                        view_of(record.value), headers);
-  batch.callbacks.push_back(std::move(delivered));
+  batch.callbacks.push_back(std::move(callback));
   batch.buffered_bytes += bytes;
   buffered_bytes_ += bytes;
   partition.changed.notify_all();
@@ -174,16 +174,16 @@ void Producer::close_batch(Partition& partition) {
 // A leader accepts any sequence from an unknown producer, so the first batch is sent alone. If it were rejected and a
 // later batch accepted, its retry would be permanently out of order.
 bool Producer::may_send(const Partition& partition) const {
-  const int limit = partition.is_known || !options_.idempotent ? options_.max_in_flight : 1;
+  const int limit = partition.has_acked_batch || !options_.idempotent ? options_.max_in_flight : 1;
   return !fatal_ && !partition.is_recovering && partition.in_flight < limit;
 }
 
 task<void> Producer::run(Partition& partition) {
   runtime::Shard& shard = runtime::Shard::current();
   while (true) {
-    const bool is_pressed = flushing_ > 0 || is_closing_;
+    const bool skip_linger = flushing_ > 0 || is_closing_;
     const int64_t due_us = partition.open ? partition.open->opened_us + options_.linger_ms * 1000 : INT64_MAX;
-    if (partition.open && (is_pressed || fatal_ || shard.now_us() >= due_us)) close_batch(partition);
+    if (partition.open && (skip_linger || fatal_ || shard.now_us() >= due_us)) close_batch(partition);
     if (fatal_) {
       while (!partition.queue.empty() && partition.in_flight == 0)
         finish(partition, std::shared_ptr<Batch>(partition.queue.front()), fail(*fatal_));
@@ -200,7 +200,7 @@ task<void> Producer::run(Partition& partition) {
       batch->is_sent = true;
       ++partition.in_flight;
       if (!broker) {
-        settle(partition, batch, fail(Error(broker.error())));
+        handle_result(partition, batch, fail(Error(broker.error())));
       } else {
         tasks_.spawn(deliver(partition, std::move(*broker), batch, (*topic)->id));
       }
@@ -253,8 +253,8 @@ task<void> Producer::recover(Partition& partition) {
 
 task<void> Producer::deliver(Partition& partition, BrokerPtr broker, std::shared_ptr<Batch> batch, Uuid topic_id) {
   const client_result<Delivery> outcome = co_await attempt(partition, std::move(broker), *batch, topic_id);
-  if (!outcome && !is_refusal(outcome.error())) batch->may_be_stored = true;
-  settle(partition, batch, outcome);
+  if (!outcome && !is_definite_failure(outcome.error())) batch->may_be_stored = true;
+  handle_result(partition, batch, outcome);
 }
 
 task<client_result<Delivery>> Producer::attempt(const Partition& partition, BrokerPtr broker, const Batch& batch,
@@ -275,20 +275,21 @@ task<client_result<Delivery>> Producer::attempt(const Partition& partition, Brok
     MOLDAU_CO_CHECK(co_await broker->send_only(std::move(request), max_version));
     co_return Delivery{.partition = partition.id.partition, .offset = -1};
   }
-  MOLDAU_CO_TRY(auto reply, co_await broker->call<protocol::ProduceResponse>(std::move(request), 0, max_version));
-  if (reply.message.responses.size() != 1 || reply.message.responses.front().partition_responses.size() != 1) {
+  MOLDAU_CO_TRY(auto response, co_await broker->call<protocol::ProduceResponse>(std::move(request), 0, max_version));
+  if (response.message.responses.size() != 1 || response.message.responses.front().partition_responses.size() != 1) {
     co_return fail(Error{.kind = Error::Kind::malformed,
                          .message = fmt::format("the Produce response from {} does not contain exactly one partition",
                                                 broker->address())});
   }
-  const auto& answer = reply.message.responses.front().partition_responses.front();
-  const ErrorCode code = answer.error_code;
-  if (code == ErrorCode::none) co_return Delivery{.partition = partition.id.partition, .offset = answer.base_offset};
+  const auto& partition_response = response.message.responses.front().partition_responses.front();
+  const ErrorCode code = partition_response.error_code;
+  if (code == ErrorCode::none)
+    co_return Delivery{.partition = partition.id.partition, .offset = partition_response.base_offset};
   if (code == ErrorCode::duplicate_sequence_number)
     co_return Delivery{.partition = partition.id.partition, .offset = -1};
-  std::string detail = answer.error_message.value_or("");
-  if (!answer.record_errors.empty()) {
-    const auto& first = answer.record_errors.front();
+  std::string detail = partition_response.error_message.value_or("");
+  if (!partition_response.record_errors.empty()) {
+    const auto& first = partition_response.record_errors.front();
     detail += fmt::format("{}record {} of the batch: {}", detail.empty() ? "" : "; ", first.batch_index,
                           first.batch_index_error_message.value_or("rejected"));
   }
@@ -296,11 +297,11 @@ task<client_result<Delivery>> Producer::attempt(const Partition& partition, Brok
       server_error(code, fmt::format("cannot write to {}-{}", partition.id.topic, partition.id.partition), detail));
 }
 
-void Producer::settle(Partition& partition, const std::shared_ptr<Batch>& batch,
-                      const client_result<Delivery>& outcome) {
+void Producer::handle_result(Partition& partition, const std::shared_ptr<Batch>& batch,
+                             const client_result<Delivery>& outcome) {
   --partition.in_flight;
   if (outcome) {
-    partition.is_known = true;
+    partition.has_acked_batch = true;
     const int32_t after = protocol::advance_sequence(batch->base_sequence, batch->count);
     // Responses are ordered within a connection, but not across connections.
     if (is_before(partition.acknowledged_sequence, after)) partition.acknowledged_sequence = after;
@@ -308,28 +309,29 @@ void Producer::settle(Partition& partition, const std::shared_ptr<Batch>& batch,
   }
   const Error& error = outcome.error();
   const bool is_first = partition.queue.front() == batch;
-  if (error.kind == Error::Kind::server && needs_new_metadata(error.code)) cluster_.forget_topic(partition.id.topic);
-  if (error.kind != Error::Kind::server) cluster_.forget_topic(partition.id.topic);
+  if (error.kind == Error::Kind::server && needs_metadata_refresh(error.code))
+    cluster_.invalidate_topic(partition.id.topic);
+  if (error.kind != Error::Kind::server) cluster_.invalidate_topic(partition.id.topic);
   const int64_t age_us = runtime::Shard::current().now_us() - batch->opened_us;
   const bool has_time = age_us < options_.delivery_timeout_ms * 1000;
   // An earlier batch failed and left a sequence gap, so this batch can be retried after it.
-  const bool came_too_early = options_.idempotent && error.code == ErrorCode::out_of_order_sequence_number &&
-                              (!is_first || partition.is_recovering);
+  const bool follows_gap = options_.idempotent && error.code == ErrorCode::out_of_order_sequence_number &&
+                           (!is_first || partition.is_recovering);
   // The topic is being deleted or was just created; retry until the delivery timeout.
   const bool may_appear = error.code == ErrorCode::unknown_topic_or_partition;
-  const bool may_repeat = is_worth_retrying(error) || came_too_early || may_appear;
-  if (may_repeat && (has_time || !is_first)) {
+  const bool can_retry = should_retry(error) || follows_gap || may_appear;
+  if (can_retry && (has_time || !is_first)) {
     partition.is_recovering = true;
     partition.changed.notify_all();
     return;
   }
   // If the batch may be in the log, its sequences must not be reused: the leader would acknowledge the next batch as a
   // duplicate without appending it.
-  bool is_fate_unknown = error.kind != Error::Kind::server && error.kind != Error::Kind::invalid;
-  if (!MOLDAU_MUTANT("sequence-of-stored-batch-reused")) is_fate_unknown |= batch->may_be_stored;
-  if (options_.idempotent && (is_fate_unknown || error.code == ErrorCode::out_of_order_sequence_number ||
+  bool is_outcome_unknown = error.kind != Error::Kind::server && error.kind != Error::Kind::invalid;
+  if (!MOLDAU_MUTANT("sequence-of-stored-batch-reused")) is_outcome_unknown |= batch->may_be_stored;
+  if (options_.idempotent && (is_outcome_unknown || error.code == ErrorCode::out_of_order_sequence_number ||
                               error.code == ErrorCode::invalid_producer_epoch)) {
-    give_up(error);
+    fail_all(error);
   } else if (options_.idempotent) {
     partition.is_recovering = true;  // later batches must be renumbered to close the gap
   }
@@ -338,32 +340,32 @@ void Producer::settle(Partition& partition, const std::shared_ptr<Batch>& batch,
 
 void Producer::finish(Partition& partition, const std::shared_ptr<Batch>& batch,
                       const client_result<Delivery>& outcome) {
-  const std::shared_ptr<Batch> held = batch;
-  std::erase(partition.queue, held);
-  buffered_bytes_ -= held->buffered_bytes;
-  for (size_t i = 0; i < held->callbacks.size(); ++i) {
-    if (!held->callbacks[i]) continue;
+  const std::shared_ptr<Batch> completed = batch;
+  std::erase(partition.queue, completed);
+  buffered_bytes_ -= completed->buffered_bytes;
+  for (size_t i = 0; i < completed->callbacks.size(); ++i) {
+    if (!completed->callbacks[i]) continue;
     if (!outcome) {
-      held->callbacks[i](outcome);
+      completed->callbacks[i](outcome);
     } else {
       Delivery delivery = *outcome;
       if (delivery.offset >= 0) delivery.offset += static_cast<int64_t>(i);
-      held->callbacks[i](delivery);
+      completed->callbacks[i](delivery);
     }
   }
   partition.changed.notify_all();
-  settled_.notify_all();
+  batch_completed_.notify_all();
 }
 
 task<void> Producer::flush() {
   ++flushing_;
   for (const auto& [id, partition] : partitions_) partition->changed.notify_all();
-  while (buffered_bytes_ > 0) co_await settled_.wait();
+  while (buffered_bytes_ > 0) co_await batch_completed_.wait();
   --flushing_;
 }
 
-void Producer::give_up(Error why) {
-  fatal_ = std::move(why);
+void Producer::fail_all(Error reason) {
+  fatal_ = std::move(reason);
   for (const auto& [id, partition] : partitions_) partition->changed.notify_all();
 }
 

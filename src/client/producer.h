@@ -70,15 +70,15 @@ class Producer {
   ~Producer();
 
   // Waits for buffer space and queues a record. On error, the record was not queued and `callback` is not called.
-  task<client_result<>> send(OutgoingRecord record, Callback delivered = {});
+  task<client_result<>> send(OutgoingRecord record, Callback callback = {});
   // Sends all queued records without lingering, and waits until they have completed.
   task<void> flush();
   // Stops sending. Queued records and every later send() fail with `reason`.
-  void give_up(Error why);
+  void fail_all(Error reason);
   // Flushes and shuts down. No send() may be in progress.
   task<void> close();
 
-  [[nodiscard]] size_t unanswered_bytes() const { return buffered_bytes_; }
+  [[nodiscard]] size_t pending_bytes() const { return buffered_bytes_; }
 
  private:
   struct Batch;
@@ -94,7 +94,7 @@ class Producer {
   task<void> deliver(Partition& partition, BrokerPtr broker, std::shared_ptr<Batch> batch, Uuid topic_id);
   task<client_result<Delivery>> attempt(const Partition& partition, BrokerPtr broker, const Batch& batch,
                                         Uuid topic_id);
-  void settle(Partition& partition, const std::shared_ptr<Batch>& batch, const client_result<Delivery>& outcome);
+  void handle_result(Partition& partition, const std::shared_ptr<Batch>& batch, const client_result<Delivery>& outcome);
   void finish(Partition& partition, const std::shared_ptr<Batch>& batch, const client_result<Delivery>& outcome);
 
   Cluster& cluster_;
@@ -104,12 +104,12 @@ class Producer {
   std::map<std::string, int32_t> sticky_;
   ProducerId producer_id_ = no_producer_id;
   ProducerEpoch producer_epoch_ = no_producer_epoch;
-  runtime::Mutex initializing_;
+  runtime::Mutex init_mutex_;
   std::optional<Error> fatal_;
   size_t buffered_bytes_ = 0;
   int flushing_ = 0;
   bool is_closing_ = false;
-  runtime::Signal settled_;  // signaled when a batch completes
+  runtime::Signal batch_completed_;  // signaled when a batch completes
 };
 
 }  // namespace moldau::client

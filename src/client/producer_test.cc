@@ -19,7 +19,7 @@ using ::testing::HasSubstr;
 struct FakeBroker {
   std::vector<std::string> stored;  // "sequence:values"
   std::vector<ErrorCode> failures;  // returned for the next Produce requests, without appending
-  int closes_before_answer = 0;     // appends, then disconnects instead of responding
+  int closes_before_response = 0;   // appends, then disconnects instead of responding
   bool holds_next_write = false;    // appends, disconnects, and stalls the client's write: see `held`
   ScriptedConnection* held = nullptr;
   int produce_requests = 0;
@@ -29,14 +29,14 @@ struct FakeBroker {
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
     switch (request.key) {
       case ApiKey::api_versions:
-        return connection.answer(request, all_api_versions());
+        return connection.respond(request, all_api_versions());
       case ApiKey::metadata:
-        return connection.answer(request, only_topic(Uuid{1, 2}));
+        return connection.respond(request, single_topic_metadata(Uuid{1, 2}));
       case ApiKey::init_producer_id: {
         protocol::InitProducerIdResponse response;
         response.producer_id = 42;
         response.producer_epoch = 0;
-        return connection.answer(request, response);
+        return connection.respond(request, response);
       }
       case ApiKey::produce:
         return produce(connection, request);
@@ -47,7 +47,7 @@ struct FakeBroker {
 
   ErrorCode append(ByteView bytes) {
     const auto header = protocol::read_batch_header(bytes);
-    if (!protocol::is_batch_crc_right(bytes)) return ErrorCode::corrupt_message;
+    if (!protocol::is_batch_crc_valid(bytes)) return ErrorCode::corrupt_message;
     if (header.has_producer_id()) {
       if (header.base_sequence < next_sequence) return ErrorCode::none;  // a duplicate
       // A leader accepts any sequence from an unknown producer.
@@ -75,8 +75,8 @@ struct FakeBroker {
     const auto header = protocol::read_batch_header(bytes);
     const int64_t base_offset = header.has_producer_id() ? header.base_sequence : end_offset;
     if (code == ErrorCode::none) code = append(bytes);
-    if (closes_before_answer > 0) {
-      --closes_before_answer;
+    if (closes_before_response > 0) {
+      --closes_before_response;
       return connection.end();
     }
     if (std::exchange(holds_next_write, false)) {
@@ -90,7 +90,7 @@ struct FakeBroker {
     auto& partition = topic.partition_responses.emplace_back();
     partition.error_code = code;
     partition.base_offset = code == ErrorCode::none ? base_offset : -1;
-    if (decoded.acks != 0) connection.answer(request, response);
+    if (decoded.acks != 0) connection.respond(request, response);
   }
 };
 
@@ -115,7 +115,7 @@ task<void> send_all(ScriptedEnvironment& environment, ProducerOptions options, s
       if (!queued) outcome.lines.push_back("not queued: " + queued.error().message);
     }
     co_await producer.close();
-    EXPECT_EQ(producer.unanswered_bytes(), 0U);
+    EXPECT_EQ(producer.pending_bytes(), 0U);
   }
   co_await cluster.close();
 }
@@ -129,11 +129,11 @@ Outcome run(FakeBroker& broker, ProducerOptions options, std::vector<std::string
 }
 
 // Puts each record in its own batch.
-ProducerOptions one_a_batch() { return {.batch_max_bytes = 1, .linger_ms = 0}; }
+ProducerOptions one_record_per_batch() { return {.batch_max_bytes = 1, .linger_ms = 0}; }
 
 TEST(Producer, assigns_sequences_and_reports_each_record_offset) {
   FakeBroker broker;
-  EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
+  EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c"));
 }
 
@@ -147,7 +147,7 @@ TEST(Producer, batches_records_sent_within_linger) {
 TEST(Producer, keeps_order_and_sequences_when_in_flight_batch_is_retried) {
   FakeBroker broker;
   broker.failures = {ErrorCode::none, ErrorCode::not_leader_or_follower};
-  EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c", "d", "e", "f", "g"}).lines,
+  EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c", "d", "e", "f", "g"}).lines,
               ElementsAre("0", "1", "2", "3", "4", "5", "6"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c", "3:d", "4:e", "5:f", "6:g"));
 }
@@ -155,14 +155,14 @@ TEST(Producer, keeps_order_and_sequences_when_in_flight_batch_is_retried) {
 TEST(Producer, sends_first_batch_alone_until_acknowledged) {
   FakeBroker broker;
   broker.failures = {ErrorCode::not_leader_or_follower};
-  EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
+  EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c"));
 }
 
 TEST(Producer, does_not_duplicate_batch_after_lost_response) {
   FakeBroker broker;
-  broker.closes_before_answer = 1;
-  EXPECT_THAT(run(broker, one_a_batch(), {"a", "b"}).lines, ElementsAre("0", "1"));
+  broker.closes_before_response = 1;
+  EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b"}).lines, ElementsAre("0", "1"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b"));
   EXPECT_GE(broker.produce_requests, 3);
 }
@@ -170,14 +170,14 @@ TEST(Producer, does_not_duplicate_batch_after_lost_response) {
 TEST(Producer, continues_after_rejected_batch_without_sequence_gap) {
   FakeBroker broker;
   broker.failures = {ErrorCode::message_too_large};
-  EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c"}).lines, ElementsAre("MESSAGE_TOO_LARGE", "0", "1"));
+  EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b", "c"}).lines, ElementsAre("MESSAGE_TOO_LARGE", "0", "1"));
   EXPECT_THAT(broker.stored, ElementsAre("0:b", "1:c"));
 }
 
 TEST(Producer, fails_permanently_when_batch_outcome_stays_unknown) {
   FakeBroker broker;
-  broker.closes_before_answer = 1000;
-  ProducerOptions options = one_a_batch();
+  broker.closes_before_response = 1000;
+  ProducerOptions options = one_record_per_batch();
   options.delivery_timeout_ms = 50;
   const auto lines = run(broker, options, {"a", "b"}).lines;
   ASSERT_EQ(lines.size(), 2U);
@@ -186,14 +186,15 @@ TEST(Producer, fails_permanently_when_batch_outcome_stays_unknown) {
 
 // The leader would treat the next batch as a duplicate, and acknowledge it without appending it.
 TEST(Producer, does_not_reuse_sequence_of_batch_rejected_after_lost_response) {
-  FakeBroker broker{.failures = {ErrorCode::none, ErrorCode::message_too_large}, .closes_before_answer = 1};
-  EXPECT_THAT(run(broker, one_a_batch(), {"a", "b"}).lines, ElementsAre("MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"));
+  FakeBroker broker{.failures = {ErrorCode::none, ErrorCode::message_too_large}, .closes_before_response = 1};
+  EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b"}).lines,
+              ElementsAre("MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a"));
 }
 
 TEST(Producer, expects_no_response_with_acks_zero) {
   FakeBroker broker;
-  ProducerOptions options = one_a_batch();
+  ProducerOptions options = one_record_per_batch();
   options.acks = 0;
   options.idempotent = false;
   EXPECT_THAT(run(broker, options, {"a", "b"}).lines, ElementsAre("-1", "-1"));
@@ -202,24 +203,24 @@ TEST(Producer, expects_no_response_with_acks_zero) {
 
 // The second batch is appended, but its response is lost with the connection. Its write stalls, so the producer has not
 // noticed yet when the third batch is sent on a new connection and acknowledged.
-task<void> lose_an_answer(ScriptedEnvironment& environment, FakeBroker& broker, Outcome& outcome) {
+task<void> lose_response(ScriptedEnvironment& environment, FakeBroker& broker, Outcome& outcome) {
   ClusterOptions cluster_options;
   cluster_options.bootstrap = {{"script", 9092}};
   cluster_options.retry_backoff_ms = 1;
   Cluster cluster(environment, cluster_options);
-  Producer producer(cluster, one_a_batch());
-  const auto note = [&outcome](const auto& delivery) {
+  Producer producer(cluster, one_record_per_batch());
+  const auto record_delivery = [&outcome](const auto& delivery) {
     outcome.lines.push_back(delivery ? std::to_string(delivery->offset) : delivery.error().message);
   };
-  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("a")}, note));
+  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("a")}, record_delivery));
   while (outcome.lines.empty()) co_await runtime::yield();
   broker.holds_next_write = true;
-  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("b")}, note));
+  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("b")}, record_delivery));
   while (broker.held == nullptr) co_await runtime::yield();
-  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("c")}, note));
+  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("c")}, record_delivery));
   while (outcome.lines.size() == 1) co_await runtime::yield();
   broker.held->release_write();
-  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("d")}, note));
+  EXPECT_TRUE(co_await producer.send({.topic = "t", .partition = 0, .value = to_bytes("d")}, record_delivery));
   co_await producer.close();
   co_await cluster.close();
 }
@@ -229,7 +230,7 @@ TEST(Producer, does_not_rewind_sequence_when_later_batch_is_acknowledged_first) 
   Outcome outcome;
   ScriptedEnvironment environment(
       [&broker](ScriptedConnection& connection, const ScriptedRequest& request) { broker(connection, request); });
-  environment.run([&] { return lose_an_answer(environment, broker, outcome); });
+  environment.run([&] { return lose_response(environment, broker, outcome); });
   EXPECT_THAT(outcome.lines, ElementsAre("0", "2", "3", "1"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c", "3:d"));
 }

@@ -30,13 +30,13 @@ static PartitionError partition_error(TopicPartition partition, ErrorCode code,
 task<client_result<std::vector<Reassignment>>> list_reassignments(Cluster& cluster) {
   protocol::ListPartitionReassignmentsRequest request;
   request.topics.reset();
-  MOLDAU_CO_TRY(auto reply,
+  MOLDAU_CO_TRY(auto response,
                 co_await cluster.call_any<protocol::ListPartitionReassignmentsResponse>(std::move(request)));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(server_error(reply.message.error_code, "cannot list the reassignments",
-                                reply.message.error_message.value_or("")));
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, "cannot list the reassignments",
+                                response.message.error_message.value_or("")));
   std::vector<Reassignment> found;
-  for (auto& topic : reply.message.topics)
+  for (auto& topic : response.message.topics)
     for (auto& partition : topic.partitions)
       found.push_back({.partition = {topic.name, partition.partition_index},
                        .replicas = std::move(partition.replicas),
@@ -46,37 +46,37 @@ task<client_result<std::vector<Reassignment>>> list_reassignments(Cluster& clust
   co_return found;
 }
 
-static task<client_result<>> reassign_some(Cluster& cluster, std::span<NewReplicas> wanted,
-                                           std::vector<PartitionError>& refused) {
+static task<client_result<>> reassign_batch(Cluster& cluster, std::span<NewReplicas> targets,
+                                            std::vector<PartitionError>& rejected) {
   protocol::AlterPartitionReassignmentsRequest request;
-  for (NewReplicas& one : wanted) {
-    if (request.topics.empty() || request.topics.back().name != one.partition.topic)
-      request.topics.emplace_back().name = one.partition.topic;
+  for (NewReplicas& target : targets) {
+    if (request.topics.empty() || request.topics.back().name != target.partition.topic)
+      request.topics.emplace_back().name = target.partition.topic;
     request.topics.back().partitions.push_back(
-        {.partition_index = one.partition.partition, .replicas = std::move(one.replicas)});
+        {.partition_index = target.partition.partition, .replicas = std::move(target.replicas)});
   }
-  MOLDAU_CO_TRY(const auto reply,
+  MOLDAU_CO_TRY(const auto response,
                 co_await cluster.call_any<protocol::AlterPartitionReassignmentsResponse>(std::move(request)));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(
-        server_error(reply.message.error_code, "cannot reassign partitions", reply.message.error_message.value_or("")));
-  for (const auto& topic : reply.message.responses)
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, "cannot reassign partitions",
+                                response.message.error_message.value_or("")));
+  for (const auto& topic : response.message.responses)
     for (const auto& partition : topic.partitions)
       if (partition.error_code != ErrorCode::none)
-        refused.push_back(
+        rejected.push_back(
             partition_error({topic.name, partition.partition_index}, partition.error_code, partition.error_message));
   co_return client_result<>{};
 }
 
-task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std::vector<NewReplicas> wanted) {
-  std::ranges::sort(wanted, {}, &NewReplicas::partition);
-  std::vector<PartitionError> refused;
-  for (std::span<NewReplicas> rest = wanted; !rest.empty();) {
+task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std::vector<NewReplicas> targets) {
+  std::ranges::sort(targets, {}, &NewReplicas::partition);
+  std::vector<PartitionError> rejected;
+  for (std::span<NewReplicas> rest = targets; !rest.empty();) {
     const size_t count = std::min(rest.size(), max_partitions_per_request);
-    MOLDAU_CO_CHECK(co_await reassign_some(cluster, rest.first(count), refused));
+    MOLDAU_CO_CHECK(co_await reassign_batch(cluster, rest.first(count), rejected));
     rest = rest.subspan(count);
   }
-  co_return refused;
+  co_return rejected;
 }
 
 task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, Election election,
@@ -89,11 +89,11 @@ task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster,
     if (topics.empty() || topics.back().topic != partition.topic) topics.emplace_back().topic = partition.topic;
     topics.back().partitions.push_back(partition.partition);
   }
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::ElectLeadersResponse>(std::move(request)));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(server_error(reply.message.error_code, "cannot elect leaders"));
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::ElectLeadersResponse>(std::move(request)));
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, "cannot elect leaders"));
   std::vector<PartitionError> failed;
-  for (const auto& topic : reply.message.replica_election_results)
+  for (const auto& topic : response.message.replica_election_results)
     for (const auto& partition : topic.partition_result)
       if (partition.error_code != ErrorCode::none && partition.error_code != ErrorCode::election_not_needed)
         failed.push_back(
@@ -107,15 +107,15 @@ task<client_result<std::vector<int32_t>>> last_in_sync(Cluster& cluster, TopicPa
   request.response_partition_limit = 1;
   request.cursor = protocol::DescribeTopicPartitionsRequest::Cursor{.topic_name = partition.topic,
                                                                     .partition_index = partition.partition};
-  MOLDAU_CO_TRY(const auto reply,
+  MOLDAU_CO_TRY(const auto response,
                 co_await cluster.call_any<protocol::DescribeTopicPartitionsResponse>(std::move(request)));
-  for (const auto& topic : reply.message.topics)
-    for (const auto& described : topic.partitions) {
-      if (described.partition_index != partition.partition) continue;
-      std::vector<int32_t> replicas = described.isr_nodes;
-      if (const auto& eligible = described.eligible_leader_replicas)
+  for (const auto& topic : response.message.topics)
+    for (const auto& state : topic.partitions) {
+      if (state.partition_index != partition.partition) continue;
+      std::vector<int32_t> replicas = state.isr_nodes;
+      if (const auto& eligible = state.eligible_leader_replicas)
         replicas.insert(replicas.end(), eligible->begin(), eligible->end());
-      if (replicas.empty()) replicas = described.last_known_elr.value_or(std::vector<int32_t>{});
+      if (replicas.empty()) replicas = state.last_known_elr.value_or(std::vector<int32_t>{});
       co_return replicas;
     }
   co_return fail(

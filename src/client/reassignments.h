@@ -32,7 +32,7 @@ enum class Election : int8_t { preferred = 0, unclean = 1 };  // as in ElectLead
 // Lists the reassignments in progress, sorted by partition.
 task<client_result<std::vector<Reassignment>>> list_reassignments(Cluster& cluster);
 // Starts or cancels reassignments, and returns those that were rejected.
-task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std::vector<NewReplicas> wanted);
+task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std::vector<NewReplicas> targets);
 // Returns the partitions whose election failed. ELECTION_NOT_NEEDED does not count as a failure.
 task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, Election election,
                                                                std::vector<TopicPartition> partitions);

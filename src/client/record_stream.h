@@ -18,9 +18,9 @@ class RecordStream {
   explicit RecordStream(ByteView batch, size_t max_buffer_bytes = SIZE_MAX);
 
   [[nodiscard]] const protocol::RecordBatchHeader& header() const { return header_; }
-  [[nodiscard]] bool has_next() const { return !damage_ && left_records_ > 0; }
+  [[nodiscard]] bool has_next() const { return !corruption_ && remaining_records_ > 0; }
   // The corruption that stopped decoding, if any.
-  [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
+  [[nodiscard]] const std::optional<std::string>& corruption() const { return corruption_; }
 
   // Reads the next record into the empty `record`, truncated as FetchOptions::field_max_bytes describes. Copies no
   // bytes for a record below `first_offset`. Returns the record's encoded size. Check corruption() afterward.
@@ -36,15 +36,15 @@ class RecordStream {
   // Grows `window_` to at least `count` bytes, unless the data ends first.
   void fill(size_t count);
   void check_end();
-  void set_damage(std::string what);
+  void set_corruption(std::string what);
 
   protocol::RecordBatchHeader header_;
   std::optional<protocol::DecompressedBytes> decompressed_;
-  ByteView window_;          // unread bytes of the batch, or of the last peek at `decompressed_`
-  size_t peeked_bytes_ = 0;  // size of that peek
-  size_t left_bytes_ = 0;    // in the current record
-  int32_t left_records_ = 0;
-  std::optional<std::string> damage_;
+  ByteView window_;             // unread bytes of the batch, or of the last peek at `decompressed_`
+  size_t peeked_bytes_ = 0;     // size of that peek
+  size_t remaining_bytes_ = 0;  // in the current record
+  int32_t remaining_records_ = 0;
+  std::optional<std::string> corruption_;
 };
 
 }  // namespace moldau::client

@@ -14,7 +14,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-Error no_schedule_topic(const TopicPartition& partition) {
+Error not_schedule_topic_error(const TopicPartition& partition) {
   return {.kind = Error::Kind::server,
           .code = ErrorCode::policy_violation,
           .message = fmt::format("{} is not a schedule topic, or Apache Kafka leads its partition {}", partition.topic,
@@ -45,16 +45,16 @@ task<client_result<int64_t>> cancel_at_leader(Cluster& cluster, const TopicParti
   request.topics.push_back(
       {.name = partition.topic,
        .partitions = {{.partition_index = partition.partition, .offset = 0, .cancel_from = from, .cancel_end = end}}});
-  const auto reply = co_await leader->call<protocol::DeleteRecordsResponse>(std::move(request));
-  if (!reply) co_return fail(with_unknown_outcome(reply.error()));
-  if (reply->message.topics.empty() || reply->message.topics.front().partitions.empty())
+  const auto decoded = co_await leader->call<protocol::DeleteRecordsResponse>(std::move(request));
+  if (!decoded) co_return fail(with_unknown_outcome(decoded.error()));
+  if (decoded->message.topics.empty() || decoded->message.topics.front().partitions.empty())
     co_return fail(
         Error{.kind = Error::Kind::malformed, .message = "the response has no entry for " + name_of(partition)});
-  const auto& response = reply->message.topics.front().partitions.front();
+  const auto& response = decoded->message.topics.front().partitions.front();
   if (response.error_code == ErrorCode::none && response.cancelled_count >= 0) co_return response.cancelled_count;
   // Compacted topics reject every DeleteRecords request.
   if (response.error_code == ErrorCode::none || response.error_code == ErrorCode::policy_violation)
-    co_return fail(no_schedule_topic(partition));
+    co_return fail(not_schedule_topic_error(partition));
   const Error error = server_error(response.error_code, what);
   co_return fail(error.code == ErrorCode::request_timed_out ? with_unknown_outcome(error) : Error(error));
 }
@@ -76,9 +76,9 @@ task<ScheduleStatuses> describe_schedules(Cluster& cluster, std::vector<TopicPar
     const auto leader = co_await cluster.broker(leader_id);
     if (!leader) continue;
     request.describes_schedules = true;
-    const auto reply = co_await (*leader)->call<protocol::DescribeProducersResponse>(std::move(request));
-    if (!reply) continue;
-    for (const auto& topic : reply->message.topics)
+    const auto decoded = co_await (*leader)->call<protocol::DescribeProducersResponse>(std::move(request));
+    if (!decoded) continue;
+    for (const auto& topic : decoded->message.topics)
       for (const auto& partition : topic.partitions)
         // Only Apache Kafka requires more permissions for this request than for the topic's metadata.
         if (partition.error_code == ErrorCode::none || partition.error_code == ErrorCode::topic_authorization_failed)
@@ -87,14 +87,14 @@ task<ScheduleStatuses> describe_schedules(Cluster& cluster, std::vector<TopicPar
   co_return statuses;
 }
 
-task<client_result<int64_t>> cancel_waiting_records(Cluster& cluster, TopicPartition partition, int64_t from,
+task<client_result<int64_t>> cancel_pending_records(Cluster& cluster, TopicPartition partition, int64_t from,
                                                     int64_t end) {
   const int64_t deadline_us = cluster.retry_deadline_us();
   while (true) {
     auto count = co_await cancel_at_leader(cluster, partition, from, end);
-    if (count || count.error().kind == Error::Kind::timed_out || !is_worth_retrying(count.error())) co_return count;
+    if (count || count.error().kind == Error::Kind::timed_out || !should_retry(count.error())) co_return count;
     if (!co_await cluster.back_off(deadline_us)) co_return count;
-    cluster.forget_topic(partition.topic);
+    cluster.invalidate_topic(partition.topic);
   }
 }
 

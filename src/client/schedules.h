@@ -18,7 +18,7 @@ task<ScheduleStatuses> describe_schedules(Cluster& cluster, std::vector<TopicPar
 
 // Cancels the pending records with offsets in [from, end), and returns their count. A request with an unknown outcome
 // is not retried, because the count would be wrong. Fails with POLICY_VIOLATION if this is not a schedule topic.
-task<client_result<int64_t>> cancel_waiting_records(Cluster& cluster, TopicPartition partition, int64_t from,
+task<client_result<int64_t>> cancel_pending_records(Cluster& cluster, TopicPartition partition, int64_t from,
                                                     int64_t end);
 
 }  // namespace moldau::client

@@ -11,17 +11,17 @@ namespace {
 // The leader fails the first request with `error`, and cancels 7 records on the second.
 client_result<int64_t> cancel_after(protocol::ErrorCode error) {
   ScriptedEnvironment environment([&](ScriptedConnection& connection, const ScriptedRequest& request) {
-    if (request.key == protocol::ApiKey::api_versions) return connection.answer(request, all_api_versions());
-    if (request.key == protocol::ApiKey::metadata) return connection.answer(request, only_topic({}));
+    if (request.key == protocol::ApiKey::api_versions) return connection.respond(request, all_api_versions());
+    if (request.key == protocol::ApiKey::metadata) return connection.respond(request, single_topic_metadata({}));
     protocol::DeleteRecordsResponse response;
     response.topics.emplace_back().partitions.push_back(
         {.error_code = std::exchange(error, protocol::ErrorCode::none), .cancelled_count = 7});
-    connection.answer(request, response);
+    connection.respond(request, response);
   });
   client_result<int64_t> count;
-  const auto work = [](runtime::Environment& where, client_result<int64_t>& into) -> task<void> {
-    Cluster cluster(where, {});
-    into = co_await cancel_waiting_records(cluster, {"t", 0}, 0, 10);
+  const auto work = [](runtime::Environment& env, client_result<int64_t>& into) -> task<void> {
+    Cluster cluster(env, {});
+    into = co_await cancel_pending_records(cluster, {"t", 0}, 0, 10);
     co_await cluster.close();
   };
   environment.run([&] { return work(environment, count); });

@@ -11,39 +11,41 @@ namespace moldau::client {
 
 using protocol::ErrorCode;
 
-task<client_result<std::map<std::string, std::vector<ScramLogin>>>> scram_users(Cluster& cluster) {
+task<client_result<std::map<std::string, std::vector<ScramCredentialInfo>>>> scram_users(Cluster& cluster) {
   protocol::DescribeUserScramCredentialsRequest request;
   request.users = std::nullopt;
-  MOLDAU_CO_TRY(const auto reply,
+  MOLDAU_CO_TRY(const auto response,
                 co_await cluster.call_any<protocol::DescribeUserScramCredentialsResponse>(std::move(request)));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(
-        server_error(reply.message.error_code, "cannot list the users", reply.message.error_message.value_or("")));
-  std::map<std::string, std::vector<ScramLogin>> users;
-  for (const auto& result : reply.message.results)
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, "cannot list the users",
+                                response.message.error_message.value_or("")));
+  std::map<std::string, std::vector<ScramCredentialInfo>> users;
+  for (const auto& result : response.message.results)
     for (const auto& info : result.credential_infos)
       users[result.user].push_back({static_cast<sasl::ScramMechanism>(info.mechanism), info.iterations});
   co_return users;
 }
 
 static task<client_result<>> alter(Cluster& cluster, protocol::AlterUserScramCredentialsRequest request) {
-  MOLDAU_CO_TRY(const auto reply,
+  MOLDAU_CO_TRY(const auto response,
                 co_await cluster.call_any<protocol::AlterUserScramCredentialsResponse>(std::move(request)));
-  for (const auto& result : reply.message.results)
+  for (const auto& result : response.message.results)
     if (result.error_code != ErrorCode::none)
       co_return fail(server_error(result.error_code, fmt::format("cannot change user {}", result.user),
                                   result.error_message.value_or("")));
   co_return client_result<>{};
 }
 
-task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password, ScramLogin login) {
+task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password,
+                                     ScramCredentialInfo credential) {
   protocol::AlterUserScramCredentialsRequest request;
   auto& upsertion = request.upsertions.emplace_back();
   upsertion.name = std::move(user);
-  upsertion.mechanism = static_cast<int8_t>(login.mechanism);
-  upsertion.iterations = login.iterations;
+  upsertion.mechanism = static_cast<int8_t>(credential.mechanism);
+  upsertion.iterations = credential.iterations;
   upsertion.salt = sasl::scram_salt();
-  upsertion.salted_password = sasl::salt_password(login.mechanism, password, upsertion.salt, login.iterations);
+  upsertion.salted_password =
+      sasl::salt_password(credential.mechanism, password, upsertion.salt, credential.iterations);
   return alter(cluster, std::move(request));
 }
 

@@ -11,15 +11,16 @@
 
 namespace moldau::client {
 
-struct ScramLogin {
+struct ScramCredentialInfo {
   sasl::ScramMechanism mechanism;
   int32_t iterations = sasl::min_scram_iterations;
 };
 
 // Keyed by user name.
-task<client_result<std::map<std::string, std::vector<ScramLogin>>>> scram_users(Cluster& cluster);
+task<client_result<std::map<std::string, std::vector<ScramCredentialInfo>>>> scram_users(Cluster& cluster);
 // Creates the user, or replaces its password. The password does not leave this process.
-task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password, ScramLogin login);
+task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password,
+                                     ScramCredentialInfo credential);
 task<client_result<>> remove_scram_user(Cluster& cluster, std::string user, sasl::ScramMechanism mechanism);
 
 }  // namespace moldau::client

@@ -87,19 +87,19 @@ class ScriptedConnection : public runtime::Connection {
     holds_write_ = false;
     changed_.notify_all();
   }
-  void say(ByteView bytes) {
+  void send_raw(ByteView bytes) {
     output_.insert(output_.end(), bytes.begin(), bytes.end());
     changed_.notify_all();
   }
   template <class Response>
-  void answer(const ScriptedRequest& request, const Response& response, std::optional<int16_t> version = {}) {
+  void respond(const ScriptedRequest& request, const Response& response, std::optional<int16_t> version = {}) {
     protocol::Writer writer;
     writer.int32(0);
     writer.int32(request.correlation_id);
     if (protocol::api_info(request.key).response_header_version(request.version) >= 1) writer.unsigned_varint(0);
     protocol::encode(writer, response, version.value_or(request.version));
     writer.patch_int32(0, static_cast<int32_t>(writer.size() - 4));
-    say(writer.view());
+    send_raw(writer.view());
   }
 
  private:
@@ -175,16 +175,16 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   protocol::ApiVersionsResponse response;
   for (const protocol::ApiInfo& api : protocol::api_table()) {
     if (api.broker_versions.is_empty()) continue;
-    auto& offered = response.api_keys.emplace_back();
-    offered.api_key = static_cast<int16_t>(api.key);
-    offered.min_version = api.broker_versions.min;
-    offered.max_version = api.broker_versions.max;
+    auto& entry = response.api_keys.emplace_back();
+    entry.api_key = static_cast<int16_t>(api.key);
+    entry.min_version = api.broker_versions.min;
+    entry.max_version = api.broker_versions.max;
   }
   return response;
 }
 
 // Metadata that lists only the scripted broker, as broker 1.
-[[nodiscard]] inline protocol::MetadataResponse only_broker() {
+[[nodiscard]] inline protocol::MetadataResponse single_broker_metadata() {
   protocol::MetadataResponse response;
   auto& broker = response.brokers.emplace_back();
   broker.node_id = 1;
@@ -193,8 +193,8 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   return response;
 }
 // Metadata in which the scripted broker leads the single-partition topic `t`.
-[[nodiscard]] inline protocol::MetadataResponse only_topic(Uuid id) {
-  protocol::MetadataResponse response = only_broker();
+[[nodiscard]] inline protocol::MetadataResponse single_topic_metadata(Uuid id) {
+  protocol::MetadataResponse response = single_broker_metadata();
   auto& topic = response.topics.emplace_back();
   topic.name = "t";
   topic.topic_id = id;
@@ -202,7 +202,7 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   return response;
 }
 // A FindCoordinator response that points to the scripted broker.
-[[nodiscard]] inline protocol::FindCoordinatorResponse only_coordinator() {
+[[nodiscard]] inline protocol::FindCoordinatorResponse scripted_coordinator() {
   protocol::FindCoordinatorResponse response;
   auto& found = response.coordinators.emplace_back();
   found.node_id = 1;
@@ -212,10 +212,10 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
 }
 
 // Pops the next injected error, or returns NONE if there are no more.
-[[nodiscard]] inline protocol::ErrorCode take(std::deque<protocol::ErrorCode>& refusals) {
-  if (refusals.empty()) return protocol::ErrorCode::none;
-  const protocol::ErrorCode code = refusals.front();
-  refusals.pop_front();
+[[nodiscard]] inline protocol::ErrorCode next_injected_error(std::deque<protocol::ErrorCode>& errors) {
+  if (errors.empty()) return protocol::ErrorCode::none;
+  const protocol::ErrorCode code = errors.front();
+  errors.pop_front();
   return code;
 }
 

@@ -26,7 +26,7 @@ class SessionReader {
       : positions(topic.partitions.size()),
         broker_(std::move(broker)),
         topic_id_(topic.id),
-        named_offsets_(positions.size(), -1) {
+        sent_offsets_(positions.size(), -1) {
     request.min_bytes = 1;
     request.session_epoch = 0;
   }
@@ -45,18 +45,18 @@ class SessionReader {
     request.topics.clear();
     request.topics.emplace_back().topic_id = topic_id_;
     for (size_t i = 0; i < positions.size(); ++i) {
-      if (std::exchange(named_offsets_[i], positions[i].offset) == positions[i].offset && request.session_epoch > 0)
+      if (std::exchange(sent_offsets_[i], positions[i].offset) == positions[i].offset && request.session_epoch > 0)
         continue;
-      auto& named = request.topics[0].partitions.emplace_back();
-      named.partition = static_cast<int32_t>(i);
-      named.fetch_offset = positions[i].offset;
-      named.partition_max_bytes = 1 << 20;
+      auto& entry = request.topics[0].partitions.emplace_back();
+      entry.partition = static_cast<int32_t>(i);
+      entry.fetch_offset = positions[i].offset;
+      entry.partition_max_bytes = 1 << 20;
     }
-    const auto reply = co_await broker_->call<protocol::FetchResponse>(request, max_wait_ms);
-    if (!reply || reply->message.error_code != protocol::ErrorCode::none) co_return false;
-    request.session_id = reply->message.session_id;
+    const auto response = co_await broker_->call<protocol::FetchResponse>(request, max_wait_ms);
+    if (!response || response->message.error_code != protocol::ErrorCode::none) co_return false;
+    request.session_id = response->message.session_id;
     if (request.session_id != 0) ++request.session_epoch;
-    for (const auto& topic : reply->message.responses) {
+    for (const auto& topic : response->message.responses) {
       for (const auto& data : topic.partitions) {
         Position& position = positions.at(static_cast<size_t>(data.partition_index));
         const int64_t next = read_fetched(data, {}, position.offset, Isolation::read_uncommitted).next_offset;
@@ -73,7 +73,7 @@ class SessionReader {
  private:
   BrokerPtr broker_;
   Uuid topic_id_;
-  std::vector<int64_t> named_offsets_;
+  std::vector<int64_t> sent_offsets_;
 };
 
 }  // namespace moldau::client

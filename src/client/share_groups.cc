@@ -48,7 +48,7 @@ GroupDescription description_of(ShareGroupDescribeResponse::DescribedGroup& grou
   return description;
 }
 
-protocol::DescribeShareGroupOffsetsRequest ask_for_all_offsets(const std::vector<std::string>& ids) {
+protocol::DescribeShareGroupOffsetsRequest all_share_offsets_request(const std::vector<std::string>& ids) {
   protocol::DescribeShareGroupOffsetsRequest request;
   for (const std::string& id : ids) {
     auto& group = request.groups.emplace_back();
@@ -62,13 +62,13 @@ std::vector<CommittedOffset> offsets_in(
     const DescribeShareGroupOffsetsResponse::DescribeShareGroupOffsetsResponseGroup& group, GroupBudget& budget) {
   std::vector<CommittedOffset> offsets;
   for (const auto& topic : group.topics) {
-    if (!budget.take(topic.partitions.size(), topic.topic_name.size())) break;
+    if (!budget.charge(topic.partitions.size(), topic.topic_name.size())) break;
     for (const auto& partition : topic.partitions) {
       if (partition.error_code != ErrorCode::none || partition.start_offset < 0) continue;
       offsets.push_back({.partition = {topic.topic_name, partition.partition_index},
                          .offset = partition.start_offset,
                          .leader_epoch = partition.leader_epoch,
-                         .left = partition.lag});
+                         .lag = partition.lag});
     }
   }
   std::ranges::sort(offsets, {}, &CommittedOffset::partition);
@@ -86,7 +86,7 @@ InFlight in_flight_of(const protocol::DescribeProducersResponse::PartitionRespon
     records.ranges.push_back({.first_offset = range.first_offset,
                               .last_offset = range.last_offset,
                               .state = static_cast<InFlight::Range::State>(range.delivery_state),
-                              .deliveries = range.delivery_count,
+                              .delivery_count = range.delivery_count,
                               .member_id = range.member_id,
                               .remaining_ms = range.remaining_ms});
   return records;
@@ -116,9 +116,9 @@ task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std
     request.share_group_id = group_id;
     const auto broker = co_await cluster.broker(leader);
     if (!broker) continue;
-    const auto reply = co_await (*broker)->call<protocol::DescribeProducersResponse>(std::move(request));
-    if (!reply) continue;
-    for (const auto& topic : reply->message.topics)
+    const auto response = co_await (*broker)->call<protocol::DescribeProducersResponse>(std::move(request));
+    if (!response) continue;
+    for (const auto& topic : response->message.topics)
       for (const auto& partition : topic.partitions)
         if (partition.in_flight_count >= 0) found[{topic.name, partition.partition_index}] = in_flight_of(partition);
   }
@@ -128,25 +128,25 @@ task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std
 task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std::string group_id) {
   protocol::ShareGroupDescribeRequest request;
   request.group_ids = {group_id};
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_coordinator<ShareGroupDescribeResponse>(
-                                group_id, std::move(request), error_of_only_group<ShareGroupDescribeResponse>));
-  if (const ErrorCode code = error_of_only_group(reply.message); code != ErrorCode::none)
+  MOLDAU_CO_TRY(auto response, co_await cluster.call_coordinator<ShareGroupDescribeResponse>(
+                                   group_id, std::move(request), error_of_only_group<ShareGroupDescribeResponse>));
+  if (const ErrorCode code = error_of_only_group(response.message); code != ErrorCode::none)
     co_return fail(server_error(code, "cannot describe group " + group_id));
   GroupBudget budget(cluster);
-  GroupDescription description = description_of(reply.message.groups.front(), budget);
-  if (auto excess = budget.finish(description)) co_return fail(*std::move(excess));
+  GroupDescription description = description_of(response.message.groups.front(), budget);
+  if (auto budget_error = budget.finish(description)) co_return fail(*std::move(budget_error));
   co_return description;
 }
 
 task<client_result<std::vector<CommittedOffset>>> share_group_offsets(Cluster& cluster, std::string group_id) {
-  MOLDAU_CO_TRY(const auto reply,
-                co_await cluster.call_coordinator<DescribeShareGroupOffsetsResponse>(
-                    group_id, ask_for_all_offsets({group_id}), error_of_only_group<DescribeShareGroupOffsetsResponse>));
-  if (const ErrorCode code = error_of_only_group(reply.message); code != ErrorCode::none)
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_coordinator<DescribeShareGroupOffsetsResponse>(
+                                         group_id, all_share_offsets_request({group_id}),
+                                         error_of_only_group<DescribeShareGroupOffsetsResponse>));
+  if (const ErrorCode code = error_of_only_group(response.message); code != ErrorCode::none)
     co_return fail(server_error(code, "offsets of group " + group_id));
   GroupBudget budget(cluster);
-  std::vector<CommittedOffset> offsets = offsets_in(reply.message.groups.front(), budget);
-  if (auto excess = budget.finish(group_id, offsets)) co_return fail(*std::move(excess));
+  std::vector<CommittedOffset> offsets = offsets_in(response.message.groups.front(), budget);
+  if (auto budget_error = budget.finish(group_id, offsets)) co_return fail(*std::move(budget_error));
   co_return offsets;
 }
 
@@ -160,20 +160,20 @@ task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string grou
   protocol::AlterShareGroupOffsetsRequest request;
   request.group_id = group_id;
   std::ranges::sort(offsets, {}, &CommittedOffset::partition);
-  for (const auto& [partition, offset, leader_epoch, metadata, left] : offsets) {
+  for (const auto& [partition, offset, leader_epoch, metadata, lag] : offsets) {
     if (request.topics.empty() || request.topics.back().topic_name != partition.topic)
       request.topics.emplace_back().topic_name = partition.topic;
-    auto& wanted = request.topics.back().partitions.emplace_back();
-    wanted.partition_index = partition.partition;
-    wanted.start_offset = offset;
+    auto& entry = request.topics.back().partitions.emplace_back();
+    entry.partition_index = partition.partition;
+    entry.start_offset = offset;
   }
   const auto code_of = [](const AlterShareGroupOffsetsResponse& response) { return response.error_code; };
-  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_coordinator<AlterShareGroupOffsetsResponse>(
-                                      group_id, std::move(request), code_of));
-  if (reply.message.error_code != ErrorCode::none)
-    co_return fail(server_error(reply.message.error_code, "cannot set the offsets of group " + group_id,
-                                reply.message.error_message.value_or("")));
-  for (const auto& topic : reply.message.responses) {
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_coordinator<AlterShareGroupOffsetsResponse>(
+                                         group_id, std::move(request), code_of));
+  if (response.message.error_code != ErrorCode::none)
+    co_return fail(server_error(response.message.error_code, "cannot set the offsets of group " + group_id,
+                                response.message.error_message.value_or("")));
+  for (const auto& topic : response.message.responses) {
     for (const auto& partition : topic.partitions) {
       if (partition.error_code == ErrorCode::none) continue;
       co_return fail(server_error(partition.error_code,
@@ -191,22 +191,23 @@ task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(B
   std::map<std::string, CoordinatedGroup> groups;
   protocol::ShareGroupDescribeRequest describe;
   describe.group_ids = ids;
-  MOLDAU_CO_TRY(auto described, co_await broker->call<ShareGroupDescribeResponse>(std::move(describe)));
-  for (auto& group : described.message.groups) {
-    CoordinatedGroup& one = groups[group.group_id];
-    one.description = description_of(group, budget);
-    one.error = budget.finish(one.description);
-    one.description.coordinator = broker->address();
+  MOLDAU_CO_TRY(auto response, co_await broker->call<ShareGroupDescribeResponse>(std::move(describe)));
+  for (auto& group : response.message.groups) {
+    CoordinatedGroup& entry = groups[group.group_id];
+    entry.description = description_of(group, budget);
+    entry.error = budget.finish(entry.description);
+    entry.description.coordinator = broker->address();
     if (group.error_code != ErrorCode::none)
-      one.error = server_error(group.error_code, "cannot describe group " + group.group_id);
+      entry.error = server_error(group.error_code, "cannot describe group " + group.group_id);
   }
-  MOLDAU_CO_TRY(const auto offsets, co_await broker->call<DescribeShareGroupOffsetsResponse>(ask_for_all_offsets(ids)));
+  MOLDAU_CO_TRY(const auto offsets,
+                co_await broker->call<DescribeShareGroupOffsetsResponse>(all_share_offsets_request(ids)));
   for (const auto& group : offsets.message.groups) {
-    CoordinatedGroup& one = groups[group.group_id];
-    one.offsets = offsets_in(group, budget);
-    if (auto excess = budget.finish(group.group_id, one.offsets)) one.error = std::move(excess);
+    CoordinatedGroup& entry = groups[group.group_id];
+    entry.offsets = offsets_in(group, budget);
+    if (auto budget_error = budget.finish(group.group_id, entry.offsets)) entry.error = std::move(budget_error);
     if (group.error_code != ErrorCode::none)
-      one.error = server_error(group.error_code, "offsets of group " + group.group_id);
+      entry.error = server_error(group.error_code, "offsets of group " + group.group_id);
   }
   std::vector<CoordinatedGroup> all;
   for (auto& [id, group] : groups) all.push_back(std::move(group));

@@ -18,7 +18,7 @@ struct InFlight {
     int64_t first_offset = 0;
     int64_t last_offset = 0;
     State state = State::available;
-    int deliveries = 0;
+    int delivery_count = 0;
     std::string member_id;     // the member that holds the acquisition lock
     int64_t remaining_ms = 0;  // until the lock or the redelivery backoff expires
   };

@@ -19,7 +19,7 @@ struct MetadataBroker {
   Uuid topic_id;
 
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
-    if (request.key == protocol::ApiKey::api_versions) return connection.answer(request, all_api_versions());
+    if (request.key == protocol::ApiKey::api_versions) return connection.respond(request, all_api_versions());
     ASSERT_EQ(request.key, protocol::ApiKey::metadata);
     ++metadata_requests;
     protocol::MetadataResponse response;
@@ -32,15 +32,15 @@ struct MetadataBroker {
       partition.leader_id = leader_id;
       partition.leader_epoch = leader_epoch;
     }
-    connection.answer(request, response);
+    connection.respond(request, response);
   }
 };
 
 void run(MetadataBroker& broker, std::function<task<void>(Cluster&)> work) {
   ScriptedEnvironment environment([&](auto& connection, const auto& request) { broker(connection, request); });
-  const auto work_and_close = [](runtime::Environment& where, auto& what) -> task<void> {
-    Cluster cluster(where, {.retry_timeout_ms = 0, .retry_backoff_ms = 1});
-    co_await what(cluster);
+  const auto work_and_close = [](runtime::Environment& env, auto& operation) -> task<void> {
+    Cluster cluster(env, {.retry_timeout_ms = 0, .retry_backoff_ms = 1});
+    co_await operation(cluster);
     co_await cluster.close();
   };
   environment.run([&] { return work_and_close(environment, work); });
@@ -67,7 +67,7 @@ task<void> poll_all_partitions(Cluster& cluster) {
 }
 
 task<void> expect_leader(Cluster& cluster, int32_t leader_id) {
-  cluster.forget_topic("t");
+  cluster.invalidate_topic("t");
   const auto topic = co_await cluster.topic("t");
   EXPECT_TRUE(topic && (*topic)->partitions.back().leader_id == leader_id);
 }

@@ -28,16 +28,16 @@ using protocol::TxnOffsetCommitResponse;
 namespace {
 
 // The last API versions in which clients add partitions explicitly.
-constexpr int16_t last_produce_below_level_2 = 11;
-constexpr int16_t last_offset_commit_below_level_2 = 4;
-constexpr int16_t last_end_below_level_2 = 4;
-constexpr int16_t last_add_partitions_of_clients = 3;
+constexpr int16_t max_produce_version_tv1 = 11;
+constexpr int16_t max_txn_offset_commit_version_tv1 = 4;
+constexpr int16_t max_end_txn_version_tv1 = 4;
+constexpr int16_t max_client_add_partitions_version = 3;
 // Version 6 uses topic ids.
 constexpr int16_t last_offset_commit_with_names = 5;
 
-int16_t finalized_level(const protocol::ApiVersionsResponse& offered, std::string_view feature) {
-  for (const auto& one : offered.finalized_features)
-    if (one.name == feature) return one.max_version_level;
+int16_t finalized_level(const protocol::ApiVersionsResponse& api_versions, std::string_view feature) {
+  for (const auto& entry : api_versions.finalized_features)
+    if (entry.name == feature) return entry.max_version_level;
   return 0;
 }
 
@@ -46,10 +46,10 @@ ErrorCode top_level_code(const Response& response) {
   return response.error_code;
 }
 
-ErrorCode code_of_adding(const AddPartitionsToTxnResponse& response) {
+ErrorCode add_partitions_error(const AddPartitionsToTxnResponse& response) {
   for (const auto& topic : response.results_by_topic_v3_and_below)
-    for (const auto& one : topic.results_by_partition)
-      if (one.partition_error_code != ErrorCode::none) return one.partition_error_code;
+    for (const auto& entry : topic.results_by_partition)
+      if (entry.partition_error_code != ErrorCode::none) return entry.partition_error_code;
   return ErrorCode::none;
 }
 
@@ -67,17 +67,18 @@ CoordinatorKey TransactionalProducer::key() const {
 
 // Retries on retriable errors. This is safe because the coordinator recognizes duplicate requests.
 template <class Response, class CodeOf>
-task<client_result<Response>> TransactionalProducer::ask(CoordinatorKey whom, AnyRequest request, CodeOf code,
-                                                         int16_t max_version, std::string_view what) {
+task<client_result<Response>> TransactionalProducer::call_with_retries(CoordinatorKey coordinator_key,
+                                                                       AnyRequest request, CodeOf code,
+                                                                       int16_t max_version, std::string_view what) {
   const int64_t deadline_us = cluster_.retry_deadline_us();
   while (true) {
-    auto reply = co_await cluster_.call_coordinator<Response>(whom, request, code, max_version);
-    const ErrorCode refusal = reply ? code(reply->message) : ErrorCode::none;
-    if (reply && refusal == ErrorCode::none) co_return std::move(reply->message);
+    auto response = co_await cluster_.call_coordinator<Response>(coordinator_key, request, code, max_version);
+    const ErrorCode error_code = response ? code(response->message) : ErrorCode::none;
+    if (response && error_code == ErrorCode::none) co_return std::move(response->message);
     Error error =
-        reply ? server_error(refusal, fmt::format("{} for transactional id {}", what, options_.transactional_id))
-              : std::move(reply).error();
-    if (!is_worth_retrying(error) || !co_await cluster_.back_off(deadline_us)) co_return fail(std::move(error));
+        response ? server_error(error_code, fmt::format("{} for transactional id {}", what, options_.transactional_id))
+                 : std::move(response).error();
+    if (!should_retry(error) || !co_await cluster_.back_off(deadline_us)) co_return fail(std::move(error));
   }
 }
 
@@ -86,65 +87,67 @@ task<client_result<Response>> TransactionalProducer::ask(CoordinatorKey whom, An
 task<client_result<>> TransactionalProducer::init() {
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster_.coordinator(key()));
   level_ = std::min(options_.max_level, finalized_level(coordinator->api_versions(), "transaction.version"));
-  co_return co_await get_identity(false);
+  co_return co_await init_producer_id(false);
 }
 
 // With `bump_epoch`, continues as the same producer with a higher epoch (KIP-360), and fails if it has been fenced.
-task<client_result<>> TransactionalProducer::get_identity(bool goes_on) {
+task<client_result<>> TransactionalProducer::init_producer_id(bool bump_epoch) {
   protocol::InitProducerIdRequest request;
   request.transactional_id = options_.transactional_id;
   request.transaction_timeout_ms = options_.timeout_ms;
-  if (goes_on) {
+  if (bump_epoch) {
     request.producer_id = identity_.producer_id.value();
     request.producer_epoch = identity_.producer_epoch.value();
   }
-  MOLDAU_CO_TRY(const InitProducerIdResponse given,
-                co_await ask<InitProducerIdResponse>(key(), std::move(request), top_level_code<InitProducerIdResponse>,
-                                                     INT16_MAX, "cannot initialize the producer"));
-  co_await take_identity(given.producer_id, given.producer_epoch);
+  MOLDAU_CO_TRY(const InitProducerIdResponse response,
+                co_await call_with_retries<InitProducerIdResponse>(key(), std::move(request),
+                                                                   top_level_code<InitProducerIdResponse>, INT16_MAX,
+                                                                   "cannot initialize the producer"));
+  co_await set_identity(response.producer_id, response.producer_epoch);
   co_return client_result<>{};
 }
 
-task<void> TransactionalProducer::take_identity(int64_t producer_id, int16_t producer_epoch) {
-  if (records_) co_await records_->close();
+task<void> TransactionalProducer::set_identity(int64_t producer_id, int16_t producer_epoch) {
+  if (producer_) co_await producer_->close();
   identity_.producer_id = ProducerId(producer_id);
   identity_.producer_epoch = ProducerEpoch(producer_epoch);
-  identity_.produce_max_version = is_at_level_2() ? int16_t{INT16_MAX} : last_produce_below_level_2;
-  if (!is_at_level_2()) identity_.admit = [this](const TopicPartition& partition) { return add_partition(partition); };
+  identity_.produce_max_version = is_transaction_v2() ? int16_t{INT16_MAX} : max_produce_version_tv1;
+  if (!is_transaction_v2())
+    identity_.admit = [this](const TopicPartition& partition) { return add_partition(partition); };
   ProducerOptions options = options_.records;
   options.transaction = identity_;
-  records_ = std::make_unique<Producer>(cluster_, std::move(options));
+  producer_ = std::make_unique<Producer>(cluster_, std::move(options));
 }
 
 // --- one transaction ---
 
 void TransactionalProducer::begin() {
-  MOLDAU_ASSERT(!is_open_ && records_);
+  MOLDAU_ASSERT(!is_open_ && producer_);
   is_open_ = true;
-  is_known_ = false;
+  is_started_ = false;
   failure_.reset();
   partitions_.clear();
   groups_.clear();
 }
 
-client_result<> TransactionalProducer::note(client_result<> outcome) {
+client_result<> TransactionalProducer::track_failure(client_result<> outcome) {
   if (!outcome && !failure_) failure_ = outcome.error();
   return outcome;
 }
 
-task<client_result<>> TransactionalProducer::send(OutgoingRecord record, Producer::Callback delivered) {
+task<client_result<>> TransactionalProducer::send(OutgoingRecord record, Producer::Callback callback) {
   MOLDAU_ASSERT(is_open_);
   if (failure_) co_return fail(*failure_);
-  if (is_at_level_2()) is_known_ = true;
-  co_return note(co_await records_->send(
-      std::move(record), [this, delivered = std::move(delivered)](const client_result<Delivery>& outcome) {
+  if (is_transaction_v2()) is_started_ = true;
+  co_return track_failure(co_await producer_->send(
+      std::move(record), [this, callback = std::move(callback)](const client_result<Delivery>& outcome) {
         if (!outcome && !failure_) failure_ = outcome.error();
-        if (delivered) delivered(outcome);
+        if (callback) callback(outcome);
       }));
 }
 
 task<client_result<>> TransactionalProducer::add_partition(TopicPartition partition) {
-  const auto held = co_await adding_.lock();
+  const auto lock = co_await add_partition_mutex_.lock();
   if (partitions_.contains(partition)) co_return client_result<>{};
   protocol::AddPartitionsToTxnRequest request;
   request.v3_and_below_transactional_id = options_.transactional_id;
@@ -153,25 +156,25 @@ task<client_result<>> TransactionalProducer::add_partition(TopicPartition partit
   auto& topic = request.v3_and_below_topics.emplace_back();
   topic.name = partition.topic;
   topic.partitions = {partition.partition};
-  MOLDAU_CO_CHECK(co_await ask<AddPartitionsToTxnResponse>(key(), std::move(request), code_of_adding,
-                                                           last_add_partitions_of_clients,
-                                                           "cannot add a partition to the transaction"));
-  is_known_ = true;
+  MOLDAU_CO_CHECK(co_await call_with_retries<AddPartitionsToTxnResponse>(
+      key(), std::move(request), add_partitions_error, max_client_add_partitions_version,
+      "cannot add a partition to the transaction"));
+  is_started_ = true;
   partitions_.insert(std::move(partition));
   co_return client_result<>{};
 }
 
 task<client_result<>> TransactionalProducer::add_group(std::string group_id) {
-  if (is_at_level_2() || groups_.contains(group_id)) co_return client_result<>{};
+  if (is_transaction_v2() || groups_.contains(group_id)) co_return client_result<>{};
   protocol::AddOffsetsToTxnRequest request;
   request.transactional_id = options_.transactional_id;
   request.producer_id = identity_.producer_id.value();
   request.producer_epoch = identity_.producer_epoch.value();
   request.group_id = group_id;
-  MOLDAU_CO_CHECK(co_await ask<AddOffsetsToTxnResponse>(key(), std::move(request),
-                                                        top_level_code<AddOffsetsToTxnResponse>, INT16_MAX,
-                                                        "cannot add a group to the transaction"));
-  is_known_ = true;
+  MOLDAU_CO_CHECK(co_await call_with_retries<AddOffsetsToTxnResponse>(
+      key(), std::move(request), top_level_code<AddOffsetsToTxnResponse>, INT16_MAX,
+      "cannot add a group to the transaction"));
+  is_started_ = true;
   groups_.insert(std::move(group_id));
   co_return client_result<>{};
 }
@@ -180,23 +183,23 @@ task<client_result<>> TransactionalProducer::commit_offsets(std::string group_id
                                                             CommittingMember member) {
   MOLDAU_ASSERT(is_open_);
   if (failure_) co_return fail(*failure_);
-  MOLDAU_CO_CHECK(note(co_await add_group(group_id)));
-  is_known_ = true;
+  MOLDAU_CO_CHECK(track_failure(co_await add_group(group_id)));
+  is_started_ = true;
   protocol::TxnOffsetCommitRequest request;
   request.transactional_id = options_.transactional_id;
   request.group_id = group_id;
   request.producer_id = identity_.producer_id.value();
   request.producer_epoch = identity_.producer_epoch.value();
   add_offsets(request, std::move(offsets), std::move(member));
-  const int16_t max_version = is_at_level_2() ? last_offset_commit_with_names : last_offset_commit_below_level_2;
-  const auto committed = co_await ask<TxnOffsetCommitResponse>(std::move(group_id), std::move(request),
-                                                               first_error<TxnOffsetCommitResponse>, max_version,
-                                                               "cannot commit offsets in the transaction");
-  co_return note(committed ? client_result<>{} : fail(Error(committed.error())));
+  const int16_t max_version = is_transaction_v2() ? last_offset_commit_with_names : max_txn_offset_commit_version_tv1;
+  const auto committed = co_await call_with_retries<TxnOffsetCommitResponse>(
+      std::move(group_id), std::move(request), first_error<TxnOffsetCommitResponse>, max_version,
+      "cannot commit offsets in the transaction");
+  co_return track_failure(committed ? client_result<>{} : fail(Error(committed.error())));
 }
 
 task<client_result<>> TransactionalProducer::flush() {
-  co_await records_->flush();
+  co_await producer_->flush();
   if (failure_) co_return fail(*failure_);
   co_return client_result<>{};
 }
@@ -209,37 +212,37 @@ task<client_result<>> TransactionalProducer::commit() {
 
 task<client_result<>> TransactionalProducer::abort() {
   MOLDAU_ASSERT(is_open_);
-  if (records_->unanswered_bytes() > 0)
-    records_->give_up({.kind = Error::Kind::invalid, .message = "the transaction was aborted", .advice = {}});
-  co_await records_->flush();
+  if (producer_->pending_bytes() > 0)
+    producer_->fail_all({.kind = Error::Kind::invalid, .message = "the transaction was aborted", .advice = {}});
+  co_await producer_->flush();
   MOLDAU_CO_CHECK(co_await end(false));
   // A failed batch may have left a sequence gap. Below level 2 an abort keeps the epoch, so bump it to reset the
   // sequences.
-  if (failure_ && !is_at_level_2()) co_return co_await get_identity(true);
+  if (failure_ && !is_transaction_v2()) co_return co_await init_producer_id(true);
   co_return client_result<>{};
 }
 
-task<client_result<>> TransactionalProducer::end(bool commits) {
+task<client_result<>> TransactionalProducer::end(bool is_commit) {
   is_open_ = false;
-  if (!is_known_) co_return client_result<>{};
+  if (!is_started_) co_return client_result<>{};
   protocol::EndTxnRequest request;
   request.transactional_id = options_.transactional_id;
   request.producer_id = identity_.producer_id.value();
   request.producer_epoch = identity_.producer_epoch.value();
-  request.committed = commits;
-  const int16_t max_version = is_at_level_2() ? int16_t{INT16_MAX} : last_end_below_level_2;
-  MOLDAU_CO_TRY(
-      const EndTxnResponse ended,
-      co_await ask<EndTxnResponse>(key(), std::move(request), top_level_code<EndTxnResponse>, max_version,
-                                   commits ? "cannot commit the transaction" : "cannot abort the transaction"));
-  if (is_at_level_2()) co_await take_identity(ended.producer_id, ended.producer_epoch);
+  request.committed = is_commit;
+  const int16_t max_version = is_transaction_v2() ? int16_t{INT16_MAX} : max_end_txn_version_tv1;
+  MOLDAU_CO_TRY(const EndTxnResponse response,
+                co_await call_with_retries<EndTxnResponse>(
+                    key(), std::move(request), top_level_code<EndTxnResponse>, max_version,
+                    is_commit ? "cannot commit the transaction" : "cannot abort the transaction"));
+  if (is_transaction_v2()) co_await set_identity(response.producer_id, response.producer_epoch);
   co_return client_result<>{};
 }
 
 task<void> TransactionalProducer::close() {
-  if (!records_) co_return;
-  if (is_open_) records_->give_up({.kind = Error::Kind::invalid, .message = "the producer was closed", .advice = {}});
-  co_await records_->close();
+  if (!producer_) co_return;
+  if (is_open_) producer_->fail_all({.kind = Error::Kind::invalid, .message = "the producer was closed", .advice = {}});
+  co_await producer_->close();
 }
 
 }  // namespace moldau::client

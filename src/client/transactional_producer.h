@@ -37,7 +37,7 @@ class TransactionalProducer {
   task<client_result<>> init();
   void begin();
   // See Producer::send. `callback` reports that the record is in the log, not that the transaction is committed.
-  task<client_result<>> send(OutgoingRecord record, Producer::Callback delivered = {});
+  task<client_result<>> send(OutgoingRecord record, Producer::Callback callback = {});
   // Commits a group's offsets as part of the transaction, as `member` or, by default, as a non-member.
   task<client_result<>> commit_offsets(std::string group_id, std::vector<CommittedOffset> offsets,
                                        CommittingMember member = {});
@@ -55,32 +55,32 @@ class TransactionalProducer {
  private:
   // KIP-890: leaders add partitions implicitly, and each transaction gets a new epoch, so that a delayed write cannot
   // end up in the next transaction.
-  [[nodiscard]] bool is_at_level_2() const { return level_ >= 2; }
+  [[nodiscard]] bool is_transaction_v2() const { return level_ >= 2; }
   [[nodiscard]] CoordinatorKey key() const;
 
   template <class Response, class CodeOf>
-  task<client_result<Response>> ask(CoordinatorKey whom, AnyRequest request, CodeOf code_of, int16_t max_version,
-                                    std::string_view what);
-  task<client_result<>> get_identity(bool goes_on);
-  task<void> take_identity(int64_t producer_id, int16_t producer_epoch);
+  task<client_result<Response>> call_with_retries(CoordinatorKey coordinator_key, AnyRequest request, CodeOf code_of,
+                                                  int16_t max_version, std::string_view what);
+  task<client_result<>> init_producer_id(bool bump_epoch);
+  task<void> set_identity(int64_t producer_id, int16_t producer_epoch);
   task<client_result<>> add_partition(TopicPartition partition);
   task<client_result<>> add_group(std::string group_id);
-  task<client_result<>> end(bool commits);
-  client_result<> note(client_result<> outcome);
+  task<client_result<>> end(bool is_commit);
+  client_result<> track_failure(client_result<> outcome);
 
   Cluster& cluster_;
   TransactionOptions options_;
   int16_t level_ = 0;  // the transaction.version level in use
   TransactionalIdentity identity_;
-  std::unique_ptr<Producer> records_;  // recreated for each producer id and epoch, since sequences restart
+  std::unique_ptr<Producer> producer_;  // recreated for each producer id and epoch, since sequences restart
 
   // State of the current transaction:
   bool is_open_ = false;
-  bool is_known_ = false;                // the coordinator may know about it
+  bool is_started_ = false;              // the coordinator may know about it
   std::optional<Error> failure_;         // if set, the transaction can only be aborted
   std::set<TopicPartition> partitions_;  // explicitly added (below level 2)
   std::set<std::string> groups_;
-  runtime::Mutex adding_;
+  runtime::Mutex add_partition_mutex_;
 };
 
 }  // namespace moldau::client

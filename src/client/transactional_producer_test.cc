@@ -28,7 +28,7 @@ using ::testing::ElementsAre;
 // A broker that acts as every coordinator and leads the only partition. It records the requests it receives.
 struct TransactionalBroker {
   int16_t level = 2;  // transaction.version
-  std::deque<ErrorCode> produce_refusals, end_refusals;
+  std::deque<ErrorCode> produce_errors, end_txn_errors;
   std::vector<std::string> requests;
   int16_t epoch = -1;
 
@@ -37,43 +37,43 @@ struct TransactionalBroker {
       case ApiKey::api_versions: {
         protocol::ApiVersionsResponse response = all_api_versions();
         response.finalized_features.push_back({"transaction.version", level, level});
-        return connection.answer(request, response);
+        return connection.respond(request, response);
       }
       case ApiKey::metadata:
-        return connection.answer(request, only_topic(Uuid{1, 2}));
+        return connection.respond(request, single_topic_metadata(Uuid{1, 2}));
       case ApiKey::find_coordinator:
-        return connection.answer(request, only_coordinator());
+        return connection.respond(request, scripted_coordinator());
       case ApiKey::init_producer_id: {
-        const auto asked = decode<protocol::InitProducerIdRequest>(request);
-        requests.push_back(fmt::format("init {}", asked.producer_epoch));
+        const auto decoded = decode<protocol::InitProducerIdRequest>(request);
+        requests.push_back(fmt::format("init {}", decoded.producer_epoch));
         protocol::InitProducerIdResponse response;
         response.producer_id = 7;
         response.producer_epoch = ++epoch;
-        return connection.answer(request, response);
+        return connection.respond(request, response);
       }
       case ApiKey::add_partitions_to_txn: {
-        const auto asked = decode<protocol::AddPartitionsToTxnRequest>(request);
-        requests.push_back(fmt::format("add {}", asked.v3_and_below_topics.at(0).name));
-        return connection.answer(request, protocol::AddPartitionsToTxnResponse{});
+        const auto decoded = decode<protocol::AddPartitionsToTxnRequest>(request);
+        requests.push_back(fmt::format("add {}", decoded.v3_and_below_topics.at(0).name));
+        return connection.respond(request, protocol::AddPartitionsToTxnResponse{});
       }
       case ApiKey::add_offsets_to_txn:
         requests.push_back("add " + decode<protocol::AddOffsetsToTxnRequest>(request).group_id);
-        return connection.answer(request, protocol::AddOffsetsToTxnResponse{});
+        return connection.respond(request, protocol::AddOffsetsToTxnResponse{});
       case ApiKey::txn_offset_commit: {
-        const auto asked = decode<protocol::TxnOffsetCommitRequest>(request);
-        requests.push_back(fmt::format("offset {}", asked.topics.at(0).partitions.at(0).committed_offset));
-        return connection.answer(request, protocol::TxnOffsetCommitResponse{});
+        const auto decoded = decode<protocol::TxnOffsetCommitRequest>(request);
+        requests.push_back(fmt::format("offset {}", decoded.topics.at(0).partitions.at(0).committed_offset));
+        return connection.respond(request, protocol::TxnOffsetCommitResponse{});
       }
       case ApiKey::produce:
         return produce(connection, request);
       case ApiKey::end_txn: {
-        const auto asked = decode<protocol::EndTxnRequest>(request);
-        requests.push_back(fmt::format("{} {}", asked.committed ? "commit" : "abort", asked.producer_epoch));
+        const auto decoded = decode<protocol::EndTxnRequest>(request);
+        requests.push_back(fmt::format("{} {}", decoded.committed ? "commit" : "abort", decoded.producer_epoch));
         protocol::EndTxnResponse response;
-        response.error_code = take(end_refusals);
+        response.error_code = next_injected_error(end_txn_errors);
         response.producer_id = 7;
         if (response.error_code == ErrorCode::none && request.version >= 5) response.producer_epoch = ++epoch;
-        return connection.answer(request, response);
+        return connection.respond(request, response);
       }
       default:
         return connection.end();
@@ -81,16 +81,16 @@ struct TransactionalBroker {
   }
 
   void produce(ScriptedConnection& connection, const ScriptedRequest& request) {
-    const auto asked = decode<protocol::ProduceRequest>(request);
-    const auto header = protocol::read_batch_header(asked.topic_data.at(0).partition_data.at(0).records.bytes);
+    const auto decoded = decode<protocol::ProduceRequest>(request);
+    const auto header = protocol::read_batch_header(decoded.topic_data.at(0).partition_data.at(0).records.bytes);
     EXPECT_TRUE(header.is_transactional());
     requests.push_back(fmt::format("produce {}:{}", header.producer_epoch, header.base_sequence));
     protocol::ProduceResponse response;
     auto& topic = response.responses.emplace_back();
     topic.name = "t";
     topic.topic_id = Uuid{1, 2};
-    topic.partition_responses.emplace_back().error_code = take(produce_refusals);
-    return connection.answer(request, response);
+    topic.partition_responses.emplace_back().error_code = next_injected_error(produce_errors);
+    return connection.respond(request, response);
   }
 };
 
@@ -173,14 +173,14 @@ task<void> fail_and_abort(TransactionalProducer& producer) {
 
 TEST(TransactionalProducer, never_commits_after_rejected_record) {
   TransactionalBroker broker;
-  broker.produce_refusals = {ErrorCode::message_too_large};
+  broker.produce_errors = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);
   EXPECT_THAT(broker.requests, ElementsAre("init -1", "produce 0:0", "abort 0", "produce 1:0", "commit 1"));
 }
 
 TEST(TransactionalProducer, bumps_epoch_after_failure_in_old_protocol) {
   TransactionalBroker broker{.level = 0};
-  broker.produce_refusals = {ErrorCode::message_too_large};
+  broker.produce_errors = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);
   EXPECT_THAT(broker.requests,
               ElementsAre("init -1", "add t", "produce 0:0", "abort 0", "init 0", "add t", "produce 1:0", "commit 1"));
@@ -188,7 +188,7 @@ TEST(TransactionalProducer, bumps_epoch_after_failure_in_old_protocol) {
 
 TEST(TransactionalProducer, retries_end_txn_on_concurrent_transactions_and_stops_when_fenced) {
   TransactionalBroker broker;
-  broker.end_refusals = {ErrorCode::concurrent_transactions, ErrorCode::producer_fenced};
+  broker.end_txn_errors = {ErrorCode::concurrent_transactions, ErrorCode::producer_fenced};
   run(broker, [](TransactionalProducer& producer) -> task<void> {
     EXPECT_TRUE(co_await producer.init());
     producer.begin();

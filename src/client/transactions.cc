@@ -24,12 +24,12 @@ static task<client_result<std::vector<ListedTransaction>>> list_transactions_at(
   std::vector<ListedTransaction> transactions;
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
-    MOLDAU_CO_TRY(auto reply,
+    MOLDAU_CO_TRY(auto response,
                   co_await connection->call<protocol::ListTransactionsResponse>(protocol::ListTransactionsRequest{}));
-    if (reply.message.error_code != ErrorCode::none)
-      co_return fail(server_error(reply.message.error_code,
+    if (response.message.error_code != ErrorCode::none)
+      co_return fail(server_error(response.message.error_code,
                                   fmt::format("cannot list the transactions at {}", connection->address())));
-    for (auto& listed : reply.message.transaction_states)
+    for (auto& listed : response.message.transaction_states)
       transactions.push_back({.id = std::move(listed.transactional_id),
                               .state = std::move(listed.transaction_state),
                               .producer_id = listed.producer_id,
@@ -40,7 +40,7 @@ static task<client_result<std::vector<ListedTransaction>>> list_transactions_at(
 }
 
 task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& cluster) {
-  return ask_brokers(cluster, std::vector<std::string>{}, list_transactions_at);
+  return query_brokers(cluster, std::vector<std::string>{}, list_transactions_at);
 }
 
 // FindCoordinator would create __transaction_state, so query every broker instead.
@@ -51,9 +51,9 @@ static task<client_result<TransactionDescription>> describe_transaction_at(Clust
   request.transactional_ids = {transactional_id};
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
-    MOLDAU_CO_TRY(auto reply, co_await connection->call<protocol::DescribeTransactionsResponse>(request));
-    if (reply.message.transaction_states.empty()) continue;
-    const auto& state = reply.message.transaction_states.front();
+    MOLDAU_CO_TRY(auto response, co_await connection->call<protocol::DescribeTransactionsResponse>(request));
+    if (response.message.transaction_states.empty()) continue;
+    const auto& state = response.message.transaction_states.front();
     if (state.error_code == ErrorCode::not_coordinator) continue;
     if (state.error_code != ErrorCode::none)
       co_return fail(server_error(state.error_code, "transactional id " + transactional_id));
@@ -73,10 +73,10 @@ static task<client_result<TransactionDescription>> describe_transaction_at(Clust
 }
 
 task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id) {
-  return ask_brokers(cluster, std::vector<std::string>{},
-                     [id = std::move(transactional_id)](Cluster& same, const auto& metadata) {
-                       return describe_transaction_at(same, metadata, id);
-                     });
+  return query_brokers(cluster, std::vector<std::string>{},
+                       [id = std::move(transactional_id)](Cluster& target, const auto& metadata) {
+                         return describe_transaction_at(target, metadata, id);
+                       });
 }
 
 static task<client_result<std::vector<OpenTransaction>>> open_transactions_at(
@@ -92,8 +92,8 @@ static task<client_result<std::vector<OpenTransaction>>> open_transactions_at(
   std::vector<OpenTransaction> open;
   for (auto& [leader, request] : by_leader) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(leader));
-    MOLDAU_CO_TRY(auto reply, co_await connection->call<protocol::DescribeProducersResponse>(std::move(request)));
-    for (const auto& topic : reply.message.topics)
+    MOLDAU_CO_TRY(auto response, co_await connection->call<protocol::DescribeProducersResponse>(std::move(request)));
+    for (const auto& topic : response.message.topics)
       for (const auto& partition : topic.partitions)
         for (const auto& producer : partition.active_producers)
           if (producer.current_txn_start_offset >= 0)
@@ -109,7 +109,7 @@ static task<client_result<std::vector<OpenTransaction>>> open_transactions_at(
 }
 
 task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster) {
-  return ask_brokers(cluster, std::nullopt, open_transactions_at);
+  return query_brokers(cluster, std::nullopt, open_transactions_at);
 }
 
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction) {
@@ -123,15 +123,16 @@ task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transa
   marker.producer_epoch = static_cast<int16_t>(transaction.producer_epoch);
   marker.transaction_result = false;
   marker.coordinator_epoch = std::max(transaction.coordinator_epoch, 0);  // -1: no marker yet
-  auto& named = marker.topics.emplace_back();
-  named.name = partition.topic;
-  named.partition_indexes = {partition.partition};
-  MOLDAU_CO_TRY(auto reply, co_await leader->call<protocol::WriteTxnMarkersResponse>(std::move(request)));
-  for (const auto& answered : reply.message.markers)
-    for (const auto& of_topic : answered.topics)
-      for (const auto& one : of_topic.partitions)
-        if (one.error_code != ErrorCode::none)
-          co_return fail(server_error(one.error_code, fmt::format("{}-{}", partition.topic, partition.partition)));
+  auto& marker_topic = marker.topics.emplace_back();
+  marker_topic.name = partition.topic;
+  marker_topic.partition_indexes = {partition.partition};
+  MOLDAU_CO_TRY(auto response, co_await leader->call<protocol::WriteTxnMarkersResponse>(std::move(request)));
+  for (const auto& marker_result : response.message.markers)
+    for (const auto& topic_result : marker_result.topics)
+      for (const auto& partition_result : topic_result.partitions)
+        if (partition_result.error_code != ErrorCode::none)
+          co_return fail(
+              server_error(partition_result.error_code, fmt::format("{}-{}", partition.topic, partition.partition)));
   co_return client_result<>{};
 }
 

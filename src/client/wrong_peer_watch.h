@@ -13,12 +13,12 @@
 
 namespace moldau::client {
 
-class WrongPeerWatch {
+class WrongPeerDetector {
  public:
   static constexpr int64_t timeout_ms = 3000;
 
   // Records the result for a partition or key that the metadata assigns to the peer. `now_ms` is monotonic.
-  void note(protocol::ErrorCode error, int64_t now_ms) {
+  void record(protocol::ErrorCode error, int64_t now_ms) {
     using enum protocol::ErrorCode;
     const bool is_rejection = error == not_leader_or_follower || error == not_coordinator ||
                               error == unknown_topic_or_partition || error == unknown_topic_id;

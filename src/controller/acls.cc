@@ -32,12 +32,12 @@ struct LessByContent {
   bool operator()(const Acl& a, const Acl& b) const { return content_of(a) < content_of(b); }
 };
 
-bool is_known(std::span<const metadata::AclTerm> terms, int8_t code) {
-  return std::ranges::find(terms, code, &metadata::AclTerm::code) != terms.end();
+bool is_known(std::span<const metadata::AclCode> known_values, int8_t code) {
+  return std::ranges::find(known_values, code, &metadata::AclCode::code) != known_values.end();
 }
 
-std::optional<ApiError> problem_of_host(const std::string& host, const metadata::MetadataVersion& version) {
-  const auto invalid = [](std::string why) { return ApiError{ErrorCode::invalid_request, std::move(why)}; };
+std::optional<ApiError> validate_acl_host(const std::string& host, const metadata::MetadataVersion& version) {
+  const auto invalid = [](std::string reason) { return ApiError{ErrorCode::invalid_request, std::move(reason)}; };
   if (host.empty()) return invalid("The ACL host is empty: specify an address, a subnet, or * for all.");
   if (host.find('/') == std::string::npos) return std::nullopt;
   if (!version.has_subnets_in_acls())
@@ -51,8 +51,8 @@ std::optional<ApiError> problem_of_host(const std::string& host, const metadata:
   return std::nullopt;
 }
 
-std::optional<ApiError> problem_of(const Acl& acl, const metadata::MetadataVersion& version) {
-  const auto invalid = [](std::string why) { return ApiError{ErrorCode::invalid_request, std::move(why)}; };
+std::optional<ApiError> validate_acl(const Acl& acl, const metadata::MetadataVersion& version) {
+  const auto invalid = [](std::string reason) { return ApiError{ErrorCode::invalid_request, std::move(reason)}; };
   if (!is_known(metadata::acl_resource_types(), acl.resource_type))
     return invalid(fmt::format("Invalid ACL resource type {}: specify a concrete type.", acl.resource_type));
   if (acl.pattern_type != static_cast<int8_t>(AclPattern::literal) &&
@@ -70,29 +70,29 @@ std::optional<ApiError> problem_of(const Acl& acl, const metadata::MetadataVersi
   if (acl.principal.find(':') == std::string::npos)
     return invalid(
         fmt::format("Invalid principal {}: expected TYPE:NAME, such as User:{}.", acl.principal, acl.principal));
-  return problem_of_host(acl.host, version);
+  return validate_acl_host(acl.host, version);
 }
 
-Acl acl_of(const protocol::CreateAclsRequest::AclCreation& asked) {
+Acl acl_of(const protocol::CreateAclsRequest::AclCreation& creation) {
   return {.id = {},
-          .resource_type = asked.resource_type,
-          .resource_name = asked.resource_name,
-          .pattern_type = asked.resource_pattern_type,
-          .principal = asked.principal,
-          .host = asked.host,
-          .operation = asked.operation,
-          .permission_type = asked.permission_type};
+          .resource_type = creation.resource_type,
+          .resource_name = creation.resource_name,
+          .pattern_type = creation.resource_pattern_type,
+          .principal = creation.principal,
+          .host = creation.host,
+          .operation = creation.operation,
+          .permission_type = creation.permission_type};
 }
 
 using AclSet = std::set<Acl, LessByContent>;
 
 // Returns the requested ACLs that already exist.
-AclSet existing(const protocol::CreateAclsRequest& request, const metadata::MetadataImage& image) {
-  AclSet asked;
-  for (const auto& creation : request.creations) asked.insert(acl_of(creation));
+AclSet existing_acls(const protocol::CreateAclsRequest& request, const metadata::MetadataImage& image) {
+  AclSet requested;
+  for (const auto& creation : request.creations) requested.insert(acl_of(creation));
   AclSet found;
   for (const auto& [id, acl] : image.acls)
-    if (asked.contains(acl)) found.insert(acl);
+    if (requested.contains(acl)) found.insert(acl);
   return found;
 }
 
@@ -109,7 +109,7 @@ protocol::AccessControlEntryRecord record_of(const Acl& acl) {
   return record;
 }
 
-protocol::DeleteAclsResponse::DeleteAclsMatchingAcl shown(const Acl& acl) {
+protocol::DeleteAclsResponse::DeleteAclsMatchingAcl to_matching_acl(const Acl& acl) {
   protocol::DeleteAclsResponse::DeleteAclsMatchingAcl matching;
   matching.error_message = std::nullopt;
   matching.resource_type = acl.resource_type;
@@ -124,44 +124,44 @@ protocol::DeleteAclsResponse::DeleteAclsMatchingAcl shown(const Acl& acl) {
 
 }  // namespace
 
-Answer<protocol::CreateAclsResponse> Controller::handle(const protocol::CreateAclsRequest& request,
-                                                        const RequestContext&) {
-  Answer<protocol::CreateAclsResponse> answer;
-  const metadata::MetadataImage& now = *image();
-  AclSet known = existing(request, now);
-  for (const auto& asked : request.creations) {
-    Acl acl = acl_of(asked);
-    auto& result = answer.response.results.emplace_back();
+ControllerResult<protocol::CreateAclsResponse> Controller::handle(const protocol::CreateAclsRequest& request,
+                                                                  const RequestContext&) {
+  ControllerResult<protocol::CreateAclsResponse> outcome;
+  const metadata::MetadataImage& current = *image();
+  AclSet known = existing_acls(request, current);
+  for (const auto& entry : request.creations) {
+    Acl acl = acl_of(entry);
+    auto& result = outcome.response.results.emplace_back();
     result.error_message = std::nullopt;
-    std::optional<ApiError> problem = problem_of(acl, now.metadata_version());
-    if (!problem && known.contains(acl)) continue;
-    if (!problem && answer.records.size() == max_records_per_request)
-      problem = ApiError{ErrorCode::policy_violation,
-                         fmt::format("A single request can create at most {} ACLs.", max_records_per_request)};
-    if (problem) {
-      result.error_code = problem->code;
-      result.error_message = std::move(problem->message);
+    std::optional<ApiError> error = validate_acl(acl, current.metadata_version());
+    if (!error && known.contains(acl)) continue;
+    if (!error && outcome.records.size() == max_records_per_request)
+      error = ApiError{ErrorCode::policy_violation,
+                       fmt::format("A single request can create at most {} ACLs.", max_records_per_request)};
+    if (error) {
+      result.error_code = error->code;
+      result.error_message = std::move(error->message);
       continue;
     }
     do {
       acl.id = options_.random_uuid();
-    } while (now.acls.find(acl.id) != nullptr);
-    answer.records.push_back({record_of(acl), 0});
+    } while (current.acls.find(acl.id) != nullptr);
+    outcome.records.push_back({record_of(acl), 0});
     known.insert(std::move(acl));
   }
-  return answer;
+  return outcome;
 }
 
-Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAclsRequest& request,
-                                                        const RequestContext&) {
-  Answer<protocol::DeleteAclsResponse> answer;
+ControllerResult<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAclsRequest& request,
+                                                                  const RequestContext&) {
+  ControllerResult<protocol::DeleteAclsResponse> outcome;
   std::set<Uuid> removed;
   std::vector<metadata::AclFilter> filters;
-  for (const auto& asked : request.filters) filters.push_back(metadata::filter_of(asked));
+  for (const auto& entry : request.filters) filters.push_back(metadata::filter_of(entry));
   metadata::AclSearch search(*image(), filters);
   for (const metadata::AclFilter& filter : filters) {
-    auto& result = answer.response.filter_results.emplace_back();
-    result.error_message = filter.problem();
+    auto& result = outcome.response.filter_results.emplace_back();
+    result.error_message = filter.validation_error();
     if (result.error_message) {
       result.error_code = ErrorCode::invalid_request;
       continue;
@@ -174,23 +174,23 @@ Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAc
     }
     for (const Acl* acl : *found) {
       if (removed.size() > max_records_per_request) break;
-      result.matching_acls.push_back(shown(*acl));
+      result.matching_acls.push_back(to_matching_acl(*acl));
       if (!removed.insert(acl->id).second) continue;
       protocol::RemoveAccessControlEntryRecord record;
       record.id = acl->id;
-      answer.records.push_back({std::move(record), 0});
+      outcome.records.push_back({std::move(record), 0});
     }
   }
   if (removed.size() > max_records_per_request) {
-    answer.records.clear();
-    for (auto& result : answer.response.filter_results) {
+    outcome.records.clear();
+    for (auto& result : outcome.response.filter_results) {
       result.matching_acls.clear();
       result.error_code = ErrorCode::invalid_request;
       result.error_message =
           fmt::format("A single request can delete at most {} ACLs: narrow the filter.", max_records_per_request);
     }
   }
-  return answer;
+  return outcome;
 }
 
 }  // namespace moldau::controller

@@ -10,7 +10,7 @@ using protocol::DeleteAclsRequest;
 using protocol::ErrorCode;
 using ::testing::HasSubstr;
 
-CreateAclsRequest::AclCreation reading(std::string topic) {
+CreateAclsRequest::AclCreation read_acl(std::string topic) {
   return {.resource_type = 2,
           .resource_name = std::move(topic),
           .resource_pattern_type = 3,
@@ -20,7 +20,7 @@ CreateAclsRequest::AclCreation reading(std::string topic) {
           .permission_type = 3};
 }
 
-CreateAclsRequest creating(std::vector<CreateAclsRequest::AclCreation> acls) {
+CreateAclsRequest create_acls_request(std::vector<CreateAclsRequest::AclCreation> acls) {
   CreateAclsRequest request;
   request.creations = std::move(acls);
   return request;
@@ -28,43 +28,43 @@ CreateAclsRequest creating(std::vector<CreateAclsRequest::AclCreation> acls) {
 
 TEST(Acls, creation_is_idempotent) {
   World world;
-  const auto answer = world.send(creating({reading("a"), reading("b"), reading("a")}));
-  EXPECT_EQ(answer.records.size(), 2U);
-  for (const auto& result : answer.response.results) {
+  const auto outcome = world.send(create_acls_request({read_acl("a"), read_acl("b"), read_acl("a")}));
+  EXPECT_EQ(outcome.records.size(), 2U);
+  for (const auto& result : outcome.response.results) {
     EXPECT_EQ(result.error_code, ErrorCode::none);
     EXPECT_EQ(result.error_message, std::nullopt);
   }
   EXPECT_EQ(world.image().acls.size(), 2U);
-  EXPECT_TRUE(world.send(creating({reading("b")})).records.empty());
+  EXPECT_TRUE(world.send(create_acls_request({read_acl("b")})).records.empty());
 }
 
 TEST(Acls, invalid_acls_are_rejected_with_advice) {
   World world;
-  const auto refusal = [&](const std::function<void(CreateAclsRequest::AclCreation&)>& change) {
-    auto acl = reading("t");
+  const auto error_for = [&](const std::function<void(CreateAclsRequest::AclCreation&)>& change) {
+    auto acl = read_acl("t");
     change(acl);
-    const auto answer = world.send(creating({acl, reading("kept")})).response;
-    EXPECT_EQ(answer.results.at(0).error_code, ErrorCode::invalid_request);
-    EXPECT_EQ(answer.results.at(1).error_code, ErrorCode::none);
-    return answer.results.at(0).error_message.value_or("");
+    const auto outcome = world.send(create_acls_request({acl, read_acl("kept")})).response;
+    EXPECT_EQ(outcome.results.at(0).error_code, ErrorCode::invalid_request);
+    EXPECT_EQ(outcome.results.at(1).error_code, ErrorCode::none);
+    return outcome.results.at(0).error_message.value_or("");
   };
-  EXPECT_THAT(refusal([](auto& acl) { acl.resource_type = 1; }), HasSubstr("resource type 1"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.resource_type = 99; }), HasSubstr("resource type 99"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.resource_type = 4; }), HasSubstr("kafka-cluster"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.resource_name = ""; }), HasSubstr("* for all"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.resource_pattern_type = 2; }), HasSubstr("LITERAL or PREFIXED"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.operation = 1; }), HasSubstr("operation 1"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.permission_type = 0; }), HasSubstr("ALLOW or DENY"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.principal = "alice"; }), HasSubstr("User:alice"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.host = ""; }), HasSubstr("* for all"));
-  EXPECT_THAT(refusal([](auto& acl) { acl.host = "10.0.0.0/33"; }), HasSubstr("10.1.0.0/16"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.resource_type = 1; }), HasSubstr("resource type 1"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.resource_type = 99; }), HasSubstr("resource type 99"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.resource_type = 4; }), HasSubstr("kafka-cluster"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.resource_name = ""; }), HasSubstr("* for all"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.resource_pattern_type = 2; }), HasSubstr("LITERAL or PREFIXED"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.operation = 1; }), HasSubstr("operation 1"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.permission_type = 0; }), HasSubstr("ALLOW or DENY"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.principal = "alice"; }), HasSubstr("User:alice"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.host = ""; }), HasSubstr("* for all"));
+  EXPECT_THAT(error_for([](auto& acl) { acl.host = "10.0.0.0/33"; }), HasSubstr("10.1.0.0/16"));
 }
 
 TEST(Acls, delete_filters_may_overlap) {
   World world;
-  auto all_of_them = reading("pre");
-  all_of_them.resource_pattern_type = 4;
-  world.send(creating({reading("prefix"), reading("*"), reading("other"), all_of_them}));
+  auto prefixed_acl = read_acl("pre");
+  prefixed_acl.resource_pattern_type = 4;
+  world.send(create_acls_request({read_acl("prefix"), read_acl("*"), read_acl("other"), prefixed_acl}));
 
   DeleteAclsRequest request;
   request.filters.push_back({.resource_type_filter = 2,
@@ -78,11 +78,11 @@ TEST(Acls, delete_filters_may_overlap) {
   request.filters.back().pattern_type_filter = 3;
   request.filters.push_back(request.filters.front());
   request.filters.back().operation = 77;
-  const auto answer = world.send(request);
-  EXPECT_EQ(answer.records.size(), 3U);
-  EXPECT_EQ(answer.response.filter_results.at(0).matching_acls.size(), 3U);
-  EXPECT_EQ(answer.response.filter_results.at(1).matching_acls.size(), 1U);
-  EXPECT_EQ(answer.response.filter_results.at(2).error_code, ErrorCode::invalid_request);
+  const auto outcome = world.send(request);
+  EXPECT_EQ(outcome.records.size(), 3U);
+  EXPECT_EQ(outcome.response.filter_results.at(0).matching_acls.size(), 3U);
+  EXPECT_EQ(outcome.response.filter_results.at(1).matching_acls.size(), 1U);
+  EXPECT_EQ(outcome.response.filter_results.at(2).error_code, ErrorCode::invalid_request);
   EXPECT_EQ(world.image().acls.size(), 1U);
 }
 
@@ -92,7 +92,7 @@ TEST(Acls, are_searched_in_linear_time) {
   CreateAclsRequest creation;
   DeleteAclsRequest exact;
   for (size_t i = 0; i < count; ++i) {
-    creation.creations.push_back(reading(std::to_string(i)));
+    creation.creations.push_back(read_acl(std::to_string(i)));
     exact.filters.push_back({2, std::to_string(i), 3, "User:alice", "*", 3, 3, {}});
   }
   (void)world.send(creation);

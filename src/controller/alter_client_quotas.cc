@@ -40,8 +40,8 @@ std::optional<ApiError> check_entity(const QuotaEntity& entity) {
   return std::nullopt;
 }
 
-std::optional<ApiError> check_whole(const std::string& key, double value, double most, std::string_view type) {
-  if (value > most) return invalid_quota(fmt::format("Proposed value for {} is too large for {}.", key, type));
+std::optional<ApiError> check_integral(const std::string& key, double value, double max_value, std::string_view type) {
+  if (value > max_value) return invalid_quota(fmt::format("Proposed value for {} is too large for {}.", key, type));
   if (std::fmod(value, 1.0) > 1e-6) return invalid_quota(key + " cannot be a fractional value.");
   return std::nullopt;
 }
@@ -51,27 +51,27 @@ std::optional<ApiError> check_value(ConfigTable table, const std::string& key, d
   if (known == nullptr) return invalid_quota("Invalid configuration key " + key);
   if (!std::isfinite(value)) return invalid_quota(fmt::format("Quota {} must be a finite number", key));
   if (value <= 0) return invalid_quota(fmt::format("Quota {} must be greater than 0", key));
-  if (known->type == metadata::ConfigType::int_) return check_whole(key, value, INT32_MAX, "an INT");
+  if (known->type == metadata::ConfigType::int_) return check_integral(key, value, INT32_MAX, "an INT");
   if (known->type == metadata::ConfigType::long_)
-    return check_whole(key, value, static_cast<double>(INT64_MAX), "a LONG");
+    return check_integral(key, value, static_cast<double>(INT64_MAX), "a LONG");
   return std::nullopt;
 }
 
 // Appends the records for one entity, or none if the entity or any of its changes is invalid.
-std::optional<ApiError> alter_quotas(const quotas::ClientQuotas& now, const QuotaEntity& entity,
+std::optional<ApiError> alter_quotas(const quotas::ClientQuotas& current, const QuotaEntity& entity,
                                      const std::vector<AlterClientQuotasRequest::OpData>& changes,
                                      MetadataRecords& records) {
   if (auto error = check_entity(entity)) return error;
   const ConfigTable table = entity.contains("ip") ? ConfigTable::ip_quota : ConfigTable::user_client_quota;
-  const auto* present = now.find(entity);
-  std::map<std::string_view, int> times_named;
+  const auto* existing_values = current.find(entity);
+  std::map<std::string_view, int> occurrences;
   MetadataRecords changed;
   for (const auto& change : changes) {
-    if (++times_named[change.key] > 1) return invalid_quota("Duplicate quota key " + change.key);
+    if (++occurrences[change.key] > 1) return invalid_quota("Duplicate quota key " + change.key);
     if (!change.remove)
       if (auto error = check_value(table, change.key, change.value)) return error;
-    const bool is_set = present != nullptr && present->contains(change.key);
-    if (change.remove ? !is_set : is_set && present->at(change.key) == change.value) continue;
+    const bool is_set = existing_values != nullptr && existing_values->contains(change.key);
+    if (change.remove ? !is_set : is_set && existing_values->at(change.key) == change.value) continue;
     protocol::ClientQuotaRecord record;
     for (const auto& [type, name] : entity) record.entity.push_back({.entity_type = type, .entity_name = name});
     record.key = change.key;
@@ -87,25 +87,25 @@ std::optional<ApiError> alter_quotas(const quotas::ClientQuotas& now, const Quot
 
 }  // namespace
 
-Answer<protocol::AlterClientQuotasResponse> Controller::handle(const AlterClientQuotasRequest& request,
-                                                               const RequestContext&) {
-  Answer<protocol::AlterClientQuotasResponse> answer;
-  std::map<QuotaEntity, int> times_named;
-  for (const auto& asked : request.entries) {
+ControllerResult<protocol::AlterClientQuotasResponse> Controller::handle(const AlterClientQuotasRequest& request,
+                                                                         const RequestContext&) {
+  ControllerResult<protocol::AlterClientQuotasResponse> outcome;
+  std::map<QuotaEntity, int> occurrences;
+  for (const auto& request_entry : request.entries) {
     QuotaEntity entity;
-    for (const auto& part : asked.entity) entity.insert_or_assign(part.entity_type, part.entity_name);
-    const std::optional<ApiError> error = ++times_named[entity] > 1
-                                              ? invalid_quota("Duplicate client quota entity in the request.")
-                                              : alter_quotas(image()->client_quotas, entity, asked.ops, answer.records);
-    auto& entry = answer.response.entries.emplace_back();
+    for (const auto& part : request_entry.entity) entity.insert_or_assign(part.entity_type, part.entity_name);
+    const std::optional<ApiError> error =
+        ++occurrences[entity] > 1 ? invalid_quota("Duplicate client quota entity in the request.")
+                                  : alter_quotas(image()->client_quotas, entity, request_entry.ops, outcome.records);
+    auto& entry = outcome.response.entries.emplace_back();
     for (const auto& [type, name] : entity) entry.entity.push_back({.entity_type = type, .entity_name = name});
     entry.error_message = std::nullopt;
     if (!error) continue;
     entry.error_code = error->code;
     entry.error_message = error->message;
   }
-  if (request.validate_only) answer.records.clear();
-  return answer;
+  if (request.validate_only) outcome.records.clear();
+  return outcome;
 }
 
 }  // namespace moldau::controller

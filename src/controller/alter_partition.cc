@@ -23,10 +23,10 @@ using Members = std::vector<AlterPartitionRequest::BrokerState>;
 constexpr int16_t first_version_with_broker_epochs = 3;
 constexpr int64_t unchecked_broker_epoch = -1;
 
-Members proposed_isr(const AlterPartitionRequest::PartitionData& asked, int16_t version) {
-  if (version >= first_version_with_broker_epochs) return asked.new_isr_with_epochs;
+Members proposed_isr(const AlterPartitionRequest::PartitionData& partition_request, int16_t version) {
+  if (version >= first_version_with_broker_epochs) return partition_request.new_isr_with_epochs;
   Members members;
-  for (const int32_t broker : asked.new_isr) members.push_back({broker, unchecked_broker_epoch, {}});
+  for (const int32_t broker : partition_request.new_isr) members.push_back({broker, unchecked_broker_epoch, {}});
   return members;
 }
 
@@ -37,20 +37,22 @@ std::vector<int32_t> ids_of(const Members& members) {
 }
 
 // Checked in Kafka's order, because the leader reacts to each error differently.
-ErrorCode check_epochs(const Partition& partition, int32_t sender, const AlterPartitionRequest::PartitionData& asked) {
+ErrorCode check_epochs(const Partition& partition, int32_t sender,
+                       const AlterPartitionRequest::PartitionData& partition_request) {
   // The sender has seen newer metadata than this controller, which must therefore have been deposed.
-  if (asked.leader_epoch > partition.leader_epoch || asked.partition_epoch > partition.partition_epoch)
+  if (partition_request.leader_epoch > partition.leader_epoch ||
+      partition_request.partition_epoch > partition.partition_epoch)
     return ErrorCode::not_controller;
-  if (asked.leader_epoch < partition.leader_epoch) return ErrorCode::fenced_leader_epoch;
+  if (partition_request.leader_epoch < partition.leader_epoch) return ErrorCode::fenced_leader_epoch;
   if (sender != partition.leader) return ErrorCode::invalid_request;
   // The partition epoch makes this a compare-and-set. A proposal based on older state could undo a concurrent change,
   // such as the removal of a fenced broker from the ISR (KIP-497).
-  if (asked.partition_epoch < partition.partition_epoch && !MOLDAU_MUTANT("stale-isr-taken"))
+  if (partition_request.partition_epoch < partition.partition_epoch && !MOLDAU_MUTANT("stale-isr-taken"))
     return ErrorCode::invalid_update_version;
   return ErrorCode::none;
 }
 
-bool is_possible(const Partition& partition, const std::vector<int32_t>& isr, int8_t recovery_state) {
+bool is_valid_isr(const Partition& partition, const std::vector<int32_t>& isr, int8_t recovery_state) {
   const std::set<int32_t> distinct(isr.begin(), isr.end());
   if (distinct.size() != isr.size() || !distinct.contains(partition.leader)) return false;
   if (!std::ranges::all_of(isr, [&](int32_t broker) { return partition.has_replica(broker); })) return false;
@@ -69,64 +71,67 @@ bool is_eligible(const MetadataImage& image, const AlterPartitionRequest::Broker
          member.broker_epoch == image.find_broker(member.broker_id)->epoch;
 }
 
-void describe(const Partition& partition, AlterPartitionResponse::PartitionData& answer) {
-  answer.leader_id = partition.leader;
-  answer.leader_epoch = partition.leader_epoch;
-  answer.isr = partition.isr;
-  answer.leader_recovery_state = static_cast<int8_t>(partition.leader_recovery_state);
-  answer.partition_epoch = partition.partition_epoch;
+void fill_partition_response(const Partition& partition, AlterPartitionResponse::PartitionData& response) {
+  response.leader_id = partition.leader;
+  response.leader_epoch = partition.leader_epoch;
+  response.isr = partition.isr;
+  response.leader_recovery_state = static_cast<int8_t>(partition.leader_recovery_state);
+  response.partition_epoch = partition.partition_epoch;
 }
 
 }  // namespace
 
-Answer<AlterPartitionResponse> Controller::handle(const AlterPartitionRequest& request, const RequestContext& context) {
-  Answer<AlterPartitionResponse> answer;
-  if (request.topics.empty()) return answer;  // like Kafka, skip even the broker epoch check
-  const MetadataImage& now = *image();
-  const metadata::Broker* sender = now.find_broker(request.broker_id);
+ControllerResult<AlterPartitionResponse> Controller::handle(const AlterPartitionRequest& request,
+                                                            const RequestContext& context) {
+  ControllerResult<AlterPartitionResponse> outcome;
+  if (request.topics.empty()) return outcome;  // like Kafka, skip even the broker epoch check
+  const MetadataImage& current = *image();
+  const metadata::Broker* sender = current.find_broker(request.broker_id);
   if (sender == nullptr || sender->epoch != request.broker_epoch) {
-    answer.response.error_code = ErrorCode::stale_broker_epoch;
-    return answer;
+    outcome.response.error_code = ErrorCode::stale_broker_epoch;
+    return outcome;
   }
-  PartitionSweep sweep(now, options_);
-  const auto alter = [&](const metadata::Topic& topic, const AlterPartitionRequest::PartitionData& asked,
+  PartitionSweep sweep(current, options_);
+  const auto alter = [&](const metadata::Topic& topic, const AlterPartitionRequest::PartitionData& partition_request,
                          AlterPartitionResponse::PartitionData& result) {
-    const Partition* partition = topic.find(asked.partition_index);
+    const Partition* partition = topic.find(partition_request.partition_index);
     if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
-    if (const ErrorCode error = check_epochs(*partition, sender->id, asked); error != ErrorCode::none) return error;
-    const Members members = proposed_isr(asked, context.version);
+    if (const ErrorCode error = check_epochs(*partition, sender->id, partition_request); error != ErrorCode::none)
+      return error;
+    const Members members = proposed_isr(partition_request, context.version);
     std::vector<int32_t> isr = ids_of(members);
-    if (!is_possible(*partition, isr, asked.leader_recovery_state)) return ErrorCode::invalid_request;
-    if (!std::ranges::all_of(members, [&](const auto& member) { return is_eligible(now, member); }))
+    if (!is_valid_isr(*partition, isr, partition_request.leader_recovery_state)) return ErrorCode::invalid_request;
+    if (!std::ranges::all_of(members, [&](const auto& member) { return is_eligible(current, member); }))
       return ErrorCode::ineligible_replica;
 
-    auto record = sweep.change(
-        topic, *partition,
-        {.isr = std::move(isr), .recovery_state = static_cast<LeaderRecoveryState>(asked.leader_recovery_state)});
+    auto record =
+        sweep.change(topic, *partition,
+                     {.isr = std::move(isr),
+                      .recovery_state = static_cast<LeaderRecoveryState>(partition_request.leader_recovery_state)});
     if (!record) {
-      describe(*partition, result);
+      fill_partition_response(*partition, result);
       return ErrorCode::none;
     }
     const Partition next =
         metadata::with_change(*partition, std::get<protocol::PartitionChangeRecord>(record->message));
-    answer.records.push_back(std::move(*record));
+    outcome.records.push_back(std::move(*record));
     // The new ISR may complete a reassignment that removes this leader.
     if (next.leader != sender->id) return ErrorCode::new_leader_elected;
-    describe(next, result);
+    fill_partition_response(next, result);
     return ErrorCode::none;
   };
 
-  for (const auto& asked_topic : request.topics) {
-    auto& topic_answer = answer.response.topics.emplace_back();
-    topic_answer.topic_id = asked_topic.topic_id;
-    const metadata::Topic* topic = now.find_topic(asked_topic.topic_id);
-    for (const auto& asked : asked_topic.partitions) {
-      auto& result = topic_answer.partitions.emplace_back();
-      result.partition_index = asked.partition_index;
-      result.error_code = topic == nullptr ? ErrorCode::unknown_topic_id : alter(*topic, asked, result);
+  for (const auto& topic_request : request.topics) {
+    auto& topic_response = outcome.response.topics.emplace_back();
+    topic_response.topic_id = topic_request.topic_id;
+    const metadata::Topic* topic = current.find_topic(topic_request.topic_id);
+    for (const auto& partition_request : topic_request.partitions) {
+      auto& result = topic_response.partitions.emplace_back();
+      result.partition_index = partition_request.partition_index;
+      result.error_code = topic == nullptr ? ErrorCode::unknown_topic_id : alter(*topic, partition_request, result);
     }
   }
-  return answer;
+  return outcome;
 }
 
 }  // namespace moldau::controller

@@ -27,12 +27,12 @@ class IsrWorld : public World {
     request.broker_epoch = image().find_broker(leader())->epoch;
     auto& topic = request.topics.emplace_back();
     topic.topic_id = image().find_topic("t")->id;
-    auto& asked = topic.partitions.emplace_back();
-    asked.leader_epoch = partition("t").leader_epoch;
-    asked.partition_epoch = partition("t").partition_epoch;
+    auto& partition_request = topic.partitions.emplace_back();
+    partition_request.leader_epoch = partition("t").leader_epoch;
+    partition_request.partition_epoch = partition("t").partition_epoch;
     for (const int32_t broker : isr) {
       const metadata::Broker* found = image().find_broker(broker);
-      asked.new_isr_with_epochs.push_back({broker, found == nullptr ? 0 : found->epoch, {}});
+      partition_request.new_isr_with_epochs.push_back({broker, found == nullptr ? 0 : found->epoch, {}});
     }
     return request;
   }
@@ -41,7 +41,7 @@ class IsrWorld : public World {
   }
 };
 
-AlterPartitionRequest::PartitionData& asked_in(AlterPartitionRequest& request) {
+AlterPartitionRequest::PartitionData& partition_data(AlterPartitionRequest& request) {
   return request.topics[0].partitions[0];
 }
 
@@ -84,12 +84,14 @@ TEST(AlterPartition, invalid_requests_get_specific_error_codes) {
   using Request = AlterPartitionRequest;
   EXPECT_EQ(error_after([](Request& request) { --request.broker_epoch; }), ErrorCode::stale_broker_epoch);
   EXPECT_EQ(error_after([](Request& request) { request.topics[0].topic_id = id_of(99); }), ErrorCode::unknown_topic_id);
-  EXPECT_EQ(error_after([](Request& request) { asked_in(request).partition_index = 1; }),
+  EXPECT_EQ(error_after([](Request& request) { partition_data(request).partition_index = 1; }),
             ErrorCode::unknown_topic_or_partition);
-  EXPECT_EQ(error_after([](Request& request) { ++asked_in(request).leader_epoch; }), ErrorCode::not_controller);
-  EXPECT_EQ(error_after([](Request& request) { ++asked_in(request).partition_epoch; }), ErrorCode::not_controller);
-  EXPECT_EQ(error_after([](Request& request) { --asked_in(request).leader_epoch; }), ErrorCode::fenced_leader_epoch);
-  EXPECT_EQ(error_after([](Request& request) { --asked_in(request).partition_epoch; }),
+  EXPECT_EQ(error_after([](Request& request) { ++partition_data(request).leader_epoch; }), ErrorCode::not_controller);
+  EXPECT_EQ(error_after([](Request& request) { ++partition_data(request).partition_epoch; }),
+            ErrorCode::not_controller);
+  EXPECT_EQ(error_after([](Request& request) { --partition_data(request).leader_epoch; }),
+            ErrorCode::fenced_leader_epoch);
+  EXPECT_EQ(error_after([](Request& request) { --partition_data(request).partition_epoch; }),
             ErrorCode::invalid_update_version);
   EXPECT_EQ(error_after([&](Request& request) {
               request.broker_id = world.follower();
@@ -102,7 +104,7 @@ TEST(AlterPartition, invalid_requests_get_specific_error_codes) {
             ErrorCode::invalid_request);
   EXPECT_EQ(error_after([&](Request& request) { request = world.proposal({world.leader(), 9}); }),
             ErrorCode::invalid_request);
-  EXPECT_EQ(error_after([](Request& request) { asked_in(request).leader_recovery_state = 1; }),
+  EXPECT_EQ(error_after([](Request& request) { partition_data(request).leader_recovery_state = 1; }),
             ErrorCode::invalid_request);
   EXPECT_EQ(error_after([](Request&) {}), ErrorCode::none);
 }
@@ -111,15 +113,15 @@ TEST(AlterPartition, follower_with_stale_broker_epoch_is_ineligible) {
   IsrWorld world;
   const int32_t follower = world.follower();
   world.propose(world.proposal({world.leader()}));
-  const int64_t epoch_seen = world.image().find_broker(follower)->epoch;
+  const int64_t old_epoch = world.image().find_broker(follower)->epoch;
   world.heartbeat(follower, true);  // fenced, then restarted
   EXPECT_EQ(world.propose(world.proposal({world.leader(), follower})).error_code, ErrorCode::ineligible_replica);
   world.register_broker(follower);
   world.unfence(follower);
   AlterPartitionRequest request = world.proposal({world.leader(), follower});
-  const int64_t epoch_now = std::exchange(asked_in(request).new_isr_with_epochs[1].broker_epoch, epoch_seen);
+  const int64_t new_epoch = std::exchange(partition_data(request).new_isr_with_epochs[1].broker_epoch, old_epoch);
   EXPECT_EQ(world.propose(request).error_code, ErrorCode::ineligible_replica);
-  asked_in(request).new_isr_with_epochs[1].broker_epoch = epoch_now;
+  partition_data(request).new_isr_with_epochs[1].broker_epoch = new_epoch;
   EXPECT_EQ(world.propose(request).error_code, ErrorCode::none);
 }
 
@@ -134,7 +136,7 @@ TEST(AlterPartition, completes_leader_recovery) {
   world.append({{unclean, 2}});
 
   AlterPartitionRequest request = world.proposal({leader, world.follower()});
-  asked_in(request).leader_recovery_state = 1;
+  partition_data(request).leader_recovery_state = 1;
   EXPECT_EQ(world.propose(request).error_code, ErrorCode::invalid_request) << "no ISR expansion during recovery";
   const auto recovered = world.propose(world.proposal({leader}));
   EXPECT_EQ(recovered.error_code, ErrorCode::none);
@@ -145,7 +147,7 @@ TEST(AlterPartition, completes_leader_recovery) {
 TEST(AlterPartition, version_2_has_no_broker_epochs) {
   IsrWorld world;
   AlterPartitionRequest request = world.proposal({});
-  asked_in(request).new_isr = {world.leader()};
+  partition_data(request).new_isr = {world.leader()};
   EXPECT_EQ(world.send(request, 2).response.topics.at(0).partitions.at(0).error_code, ErrorCode::none);
   EXPECT_EQ(world.partition("t").isr, ids({world.leader()}));
 }

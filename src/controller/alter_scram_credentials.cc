@@ -30,32 +30,33 @@ std::optional<ApiError> check_key(const std::string& user, int8_t mechanism) {
   return std::nullopt;
 }
 
-UserChange remove_credential(const AlterUserScramCredentialsRequest::ScramCredentialDeletion& asked,
+UserChange remove_credential(const AlterUserScramCredentialsRequest::ScramCredentialDeletion& alteration,
                              const MetadataImage& image) {
-  if (auto error = check_key(asked.name, asked.mechanism)) return {.record = {}, .error = std::move(error)};
-  if (image.scram_credentials.find(metadata::ScramKey{asked.mechanism, asked.name}) == nullptr)
+  if (auto error = check_key(alteration.name, alteration.mechanism)) return {.record = {}, .error = std::move(error)};
+  if (image.scram_credentials.find(metadata::ScramKey{alteration.mechanism, alteration.name}) == nullptr)
     return {
         .record = {},
         .error = ApiError{ErrorCode::resource_not_found, "Attempt to delete a user credential that does not exist"}};
   protocol::RemoveUserScramCredentialRecord record;
-  record.name = asked.name;
-  record.mechanism = asked.mechanism;
+  record.name = alteration.name;
+  record.mechanism = alteration.mechanism;
   return {.record = metadata::MetadataRecord{std::move(record), 0}, .error = {}};
 }
 
-UserChange put_credential(const AlterUserScramCredentialsRequest::ScramCredentialUpsertion& asked) {
-  if (auto error = check_key(asked.name, asked.mechanism)) return {.record = {}, .error = std::move(error)};
-  const auto unacceptable = [](const char* why) {
-    return UserChange{.record = {}, .error = ApiError{ErrorCode::unacceptable_credential, why}};
+UserChange put_credential(const AlterUserScramCredentialsRequest::ScramCredentialUpsertion& alteration) {
+  if (auto error = check_key(alteration.name, alteration.mechanism)) return {.record = {}, .error = std::move(error)};
+  const auto unacceptable = [](const char* reason) {
+    return UserChange{.record = {}, .error = ApiError{ErrorCode::unacceptable_credential, reason}};
   };
-  if (asked.iterations < sasl::min_scram_iterations) return unacceptable("Too few iterations");
-  if (asked.iterations > sasl::max_scram_iterations) return unacceptable("Too many iterations");
-  if (asked.salted_password.empty() || asked.salt.empty()) return unacceptable("Salt and password must not be empty");
-  sasl::ScramKeys keys = sasl::scram_keys(static_cast<sasl::ScramMechanism>(asked.mechanism), asked.salted_password,
-                                          asked.salt, asked.iterations);
+  if (alteration.iterations < sasl::min_scram_iterations) return unacceptable("Too few iterations");
+  if (alteration.iterations > sasl::max_scram_iterations) return unacceptable("Too many iterations");
+  if (alteration.salted_password.empty() || alteration.salt.empty())
+    return unacceptable("Salt and password must not be empty");
+  sasl::ScramKeys keys = sasl::scram_keys(static_cast<sasl::ScramMechanism>(alteration.mechanism),
+                                          alteration.salted_password, alteration.salt, alteration.iterations);
   protocol::UserScramCredentialRecord record;
-  record.name = asked.name;
-  record.mechanism = asked.mechanism;
+  record.name = alteration.name;
+  record.mechanism = alteration.mechanism;
   record.salt = std::move(keys.salt);
   record.stored_key = std::move(keys.stored_key);
   record.server_key = std::move(keys.server_key);
@@ -65,32 +66,32 @@ UserChange put_credential(const AlterUserScramCredentialsRequest::ScramCredentia
 
 }  // namespace
 
-Answer<protocol::AlterUserScramCredentialsResponse> Controller::handle(const AlterUserScramCredentialsRequest& request,
-                                                                       const RequestContext&) {
+ControllerResult<protocol::AlterUserScramCredentialsResponse> Controller::handle(
+    const AlterUserScramCredentialsRequest& request, const RequestContext&) {
   std::map<std::string, UserChange> changes;
   const auto add = [&changes](const std::string& user, UserChange change) {
-    const auto [at, is_first] = changes.try_emplace(user, std::move(change));
+    const auto [it, is_first] = changes.try_emplace(user, std::move(change));
     if (!is_first)
-      at->second = {.record = {},
+      it->second = {.record = {},
                     .error = ApiError{ErrorCode::duplicate_resource,
                                       "A user credential cannot be altered twice in the same request"}};
   };
-  for (const auto& asked : request.deletions) add(asked.name, remove_credential(asked, *image()));
-  for (const auto& asked : request.upsertions) add(asked.name, put_credential(asked));
+  for (const auto& alteration : request.deletions) add(alteration.name, remove_credential(alteration, *image()));
+  for (const auto& alteration : request.upsertions) add(alteration.name, put_credential(alteration));
 
-  Answer<protocol::AlterUserScramCredentialsResponse> answer;
+  ControllerResult<protocol::AlterUserScramCredentialsResponse> outcome;
   for (auto& [user, change] : changes) {
-    auto& result = answer.response.results.emplace_back();
+    auto& result = outcome.response.results.emplace_back();
     result.user = user;
     result.error_message = std::nullopt;
     if (change.error) {
       result.error_code = change.error->code;
       result.error_message = std::move(change.error->message);
     } else {
-      answer.records.push_back(std::move(*change.record));
+      outcome.records.push_back(std::move(*change.record));
     }
   }
-  return answer;
+  return outcome;
 }
 
 }  // namespace moldau::controller

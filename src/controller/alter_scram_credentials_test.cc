@@ -57,15 +57,15 @@ TEST(AlterScramCredentials, reports_errors_per_user) {
   put(request, "slow", sha256, 16385);
   put(request, "twice");
   put(request, "twice", 2);
-  const auto answer = world.send(request);
-  EXPECT_EQ(errors_of(answer.response),
+  const auto outcome = world.send(request);
+  EXPECT_EQ(errors_of(outcome.response),
             (std::map<std::string, ErrorCode>{{"good", ErrorCode::none},
                                               {"", ErrorCode::unacceptable_credential},
                                               {"unknown", ErrorCode::unsupported_sasl_mechanism},
                                               {"weak", ErrorCode::unacceptable_credential},
                                               {"slow", ErrorCode::unacceptable_credential},
                                               {"twice", ErrorCode::duplicate_resource}}));
-  EXPECT_EQ(answer.records.size(), 1);
+  EXPECT_EQ(outcome.records.size(), 1);
 }
 
 }  // namespace

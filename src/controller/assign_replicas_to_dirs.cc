@@ -11,34 +11,35 @@ using protocol::AssignReplicasToDirsRequest;
 using protocol::AssignReplicasToDirsResponse;
 using protocol::ErrorCode;
 
-Answer<AssignReplicasToDirsResponse> Controller::handle(const AssignReplicasToDirsRequest& request,
-                                                        const RequestContext&) {
-  Answer<AssignReplicasToDirsResponse> answer;
-  const MetadataImage& now = *image();
-  const auto refuse = [&](ErrorCode code) {
-    answer.response.error_code = code;
-    return answer;
+ControllerResult<AssignReplicasToDirsResponse> Controller::handle(const AssignReplicasToDirsRequest& request,
+                                                                  const RequestContext&) {
+  ControllerResult<AssignReplicasToDirsResponse> outcome;
+  const MetadataImage& current = *image();
+  const auto reject = [&](ErrorCode code) {
+    outcome.response.error_code = code;
+    return outcome;
   };
-  if (!now.metadata_version().has_directory_assignment()) return refuse(ErrorCode::unsupported_version);
-  const metadata::Broker* broker = now.find_broker(request.broker_id);
-  if (broker == nullptr || broker->epoch != request.broker_epoch) return refuse(ErrorCode::stale_broker_epoch);
-  PartitionSweep sweep(now, options_);
-  for (const auto& asked_directory : request.directories) {
-    auto& directory_answer = answer.response.directories.emplace_back();
-    directory_answer.id = asked_directory.id;
+  if (!current.metadata_version().has_directory_assignment()) return reject(ErrorCode::unsupported_version);
+  const metadata::Broker* broker = current.find_broker(request.broker_id);
+  if (broker == nullptr || broker->epoch != request.broker_epoch) return reject(ErrorCode::stale_broker_epoch);
+  PartitionSweep sweep(current, options_);
+  for (const auto& directory_request : request.directories) {
+    auto& directory_response = outcome.response.directories.emplace_back();
+    directory_response.id = directory_request.id;
     // If the directory is offline, the broker leaves the partition's ISR and loses its leadership.
-    const bool is_online = broker->has_online_directory(asked_directory.id);
+    const bool is_online = broker->has_online_directory(directory_request.id);
     const PartitionEvent event{.broker_to_remove = is_online ? metadata::no_leader : broker->id,
                                .broker_of_directory = broker->id,
-                               .directory = asked_directory.id};
-    for (const auto& asked_topic : asked_directory.topics) {
-      auto& topic_answer = directory_answer.topics.emplace_back();
-      topic_answer.topic_id = asked_topic.topic_id;
-      const metadata::Topic* topic = now.find_topic(asked_topic.topic_id);
-      for (const auto& asked : asked_topic.partitions) {
-        auto& partition_answer = topic_answer.partitions.emplace_back();
-        partition_answer.partition_index = asked.partition_index;
-        const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(asked.partition_index);
+                               .directory = directory_request.id};
+    for (const auto& topic_request : directory_request.topics) {
+      auto& topic_response = directory_response.topics.emplace_back();
+      topic_response.topic_id = topic_request.topic_id;
+      const metadata::Topic* topic = current.find_topic(topic_request.topic_id);
+      for (const auto& partition_request : topic_request.partitions) {
+        auto& partition_response = topic_response.partitions.emplace_back();
+        partition_response.partition_index = partition_request.partition_index;
+        const metadata::Partition* partition =
+            topic == nullptr ? nullptr : topic->find(partition_request.partition_index);
         ErrorCode error = ErrorCode::none;
         if (topic == nullptr)
           error = ErrorCode::unknown_topic_id;
@@ -47,12 +48,12 @@ Answer<AssignReplicasToDirsResponse> Controller::handle(const AssignReplicasToDi
         else if (std::ranges::find(partition->replicas, broker->id) == partition->replicas.end())
           error = ErrorCode::not_leader_or_follower;
         else if (auto record = sweep.change(*topic, *partition, event))
-          answer.records.push_back(std::move(*record));
-        partition_answer.error_code = error;
+          outcome.records.push_back(std::move(*record));
+        partition_response.error_code = error;
       }
     }
   }
-  return answer;
+  return outcome;
 }
 
 }  // namespace moldau::controller

@@ -25,13 +25,13 @@ bool can_return_to_preferred(const MetadataImage& image, const Partition& partit
 }  // namespace
 
 MetadataRecords Controller::elect_preferred_leaders() const {
-  const MetadataImage& now = *image();
+  const MetadataImage& current = *image();
   MetadataRecords records;
-  if (now.brokers.size() < 2) return records;
-  PartitionSweep sweep(now, options_);
-  for (const auto& [id, topic] : now.topics_by_id)
+  if (current.brokers.size() < 2) return records;
+  PartitionSweep sweep(current, options_);
+  for (const auto& [id, topic] : current.topics_by_id)
     for (const Partition& partition : topic->partitions) {
-      if (!can_return_to_preferred(now, partition)) continue;
+      if (!can_return_to_preferred(current, partition)) continue;
       if (records.size() == max_elections) return records;
       if (auto record = sweep.election(*topic, partition, true)) records.push_back(std::move(*record));
     }
@@ -39,12 +39,13 @@ MetadataRecords Controller::elect_preferred_leaders() const {
 }
 
 MetadataRecords Controller::elect_unclean_leaders() const {
-  const MetadataImage& now = *image();
+  const MetadataImage& current = *image();
   MetadataRecords records;
-  PartitionSweep sweep(now, options_);
+  PartitionSweep sweep(current, options_);
   for (const auto& [id, partitions] : broker_topics_.led_by(metadata::no_leader)) {
-    const metadata::Topic* topic = now.find_topic(id);
-    if (!effective_unclean_leader_election(now, topic->name, options_.default_unclean_leader_election_enable)) continue;
+    const metadata::Topic* topic = current.find_topic(id);
+    if (!effective_unclean_leader_election(current, topic->name, options_.default_unclean_leader_election_enable))
+      continue;
     for (const Partition& partition : topic->partitions) {
       if (partition.leader != metadata::no_leader) continue;
       if (records.size() == max_elections) return records;

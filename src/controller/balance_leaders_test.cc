@@ -35,9 +35,9 @@ TEST(LeaderBalance, elects_out_of_sync_replica_only_if_unclean_election_is_enabl
   World world(2);
   world.create("t", 1, 2);
   const int32_t leader = world.partition("t").leader;
-  auto alone = change_of(world, 0);
-  alone.isr = ids({leader});
-  world.append({{alone, 2}});
+  auto shrink = change_of(world, 0);
+  shrink.isr = ids({leader});
+  world.append({{shrink, 2}});
   world.shut_down(leader);
   ASSERT_EQ(world.partition("t").leader, metadata::no_leader);
   EXPECT_TRUE(world.controller().elect_unclean_leaders().empty());

@@ -18,10 +18,10 @@ using protocol::ErrorCode;
 namespace {
 
 // The first version of BrokerRegistrationChangeRecord with each field.
-constexpr int16_t change_of_fence = 0;
-constexpr int16_t change_of_shutdown = 1;
-constexpr int16_t change_of_log_dirs = 2;
-constexpr int16_t change_of_cordoned = 3;
+constexpr int16_t fenced_record_version = 0;
+constexpr int16_t shutdown_record_version = 1;
+constexpr int16_t log_dirs_record_version = 2;
+constexpr int16_t cordoned_record_version = 3;
 
 protocol::BrokerRegistrationChangeRecord change_of(const metadata::Broker& broker) {
   protocol::BrokerRegistrationChangeRecord record;
@@ -38,13 +38,13 @@ void Controller::add_fencing(const metadata::Broker& broker, MetadataRecords& re
                    records);
   auto change = change_of(broker);
   change.fenced = 1;
-  records.push_back({std::move(change), change_of_fence});
+  records.push_back({std::move(change), fenced_record_version});
 }
 
 void Controller::add_unfencing(const metadata::Broker& broker, MetadataRecords& records) const {
   auto change = change_of(broker);
   change.fenced = -1;
-  records.push_back({std::move(change), change_of_fence});
+  records.push_back({std::move(change), fenced_record_version});
   PartitionSweep(*image(), options_)
       .add_changes(
           {.broker_to_add = broker.id}, broker_topics_.led_by(metadata::no_leader),
@@ -54,7 +54,7 @@ void Controller::add_unfencing(const metadata::Broker& broker, MetadataRecords& 
 void Controller::add_controlled_shutdown(const metadata::Broker& broker, MetadataRecords& records) const {
   auto change = change_of(broker);
   change.in_controlled_shutdown = 1;
-  records.push_back({std::move(change), change_of_shutdown});
+  records.push_back({std::move(change), shutdown_record_version});
   PartitionSweep(*image(), options_)
       .add_changes({.broker_to_remove = broker.id}, broker_topics_.with_replicas_on(broker.id), in_isr(broker.id),
                    records);
@@ -81,83 +81,83 @@ void Controller::add_offline_directories(const metadata::Broker& broker, const s
           records);
   auto change = change_of(broker);
   change.log_dirs = std::move(online);
-  records.push_back({std::move(change), change_of_log_dirs});
+  records.push_back({std::move(change), log_dirs_record_version});
 }
 
 // A former leader keeps running until every other active broker has applied the leader changes. Otherwise followers and
 // clients would wait for a leader that is gone.
-bool Controller::may_stop(const metadata::Broker& broker, const RequestContext& context) {
+bool Controller::can_shut_down(const metadata::Broker& broker, const RequestContext& context) {
   if (!broker_topics_.led_by(broker.id).empty()) return false;
   if (!broker.in_controlled_shutdown || MOLDAU_MUTANT("leader-stops-before-others-know")) return true;
   // A previous controller may have started this controlled shutdown.
-  if (!sessions_.resigned_at(broker.id)) sessions_.resign(broker.id, context.next_offset - 1);
-  const Offset resigned_at = *sessions_.resigned_at(broker.id);
+  if (!sessions_.shutdown_offset(broker.id)) sessions_.set_shutdown_offset(broker.id, context.next_offset - 1);
+  const Offset shutdown_offset = *sessions_.shutdown_offset(broker.id);
   return std::ranges::all_of(image()->brokers, [&](const auto& entry) {
     const int32_t id = entry.first;
-    const Offset applied = id == options_.node_id ? context.applied_here : sessions_.applied(id);
-    return !image()->is_active(id) || applied >= resigned_at;
+    const Offset applied = id == options_.node_id ? context.local_applied_offset : sessions_.applied(id);
+    return !image()->is_active(id) || applied >= shutdown_offset;
   });
 }
 
-Answer<protocol::BrokerHeartbeatResponse> Controller::handle(const BrokerHeartbeatRequest& request,
-                                                             const RequestContext& context) {
-  Answer<protocol::BrokerHeartbeatResponse> answer;
-  const MetadataImage& now = *image();
-  const metadata::Broker* broker = now.find_broker(request.broker_id);
+ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const BrokerHeartbeatRequest& request,
+                                                                       const RequestContext& context) {
+  ControllerResult<protocol::BrokerHeartbeatResponse> outcome;
+  const MetadataImage& current = *image();
+  const metadata::Broker* broker = current.find_broker(request.broker_id);
   if (broker == nullptr || broker->epoch != request.broker_epoch) {
-    answer.response.error_code = ErrorCode::stale_broker_epoch;
-    return answer;
+    outcome.response.error_code = ErrorCode::stale_broker_epoch;
+    return outcome;
   }
   sessions_.heartbeat(broker->id, context.now_ms, Offset(request.current_metadata_offset));
-  broken_links_.report(now, broker->id, request.unreachable_brokers, context.now_ms);
-  if (broker->fenced) answer.response.cut_off_from = peers_that_keep_fenced(*broker, context.now_ms);
+  broken_links_.report(current, broker->id, request.unreachable_brokers, context.now_ms);
+  if (broker->fenced) outcome.response.cut_off_from = peers_blocking_unfence(*broker, context.now_ms);
   // A broker's epoch is the offset of its registration record.
-  answer.response.is_caught_up = request.current_metadata_offset >= broker->epoch;
-  answer.response.is_fenced = broker->fenced;
+  outcome.response.is_caught_up = request.current_metadata_offset >= broker->epoch;
+  outcome.response.is_fenced = broker->fenced;
   // A heartbeat can arrive late after a network partition heals, even from a process that has since exited. It must not
   // unfence a broker that was fenced after the heartbeat was sent.
   const auto fenced_at = fenced_at_.find(broker->id);
-  const bool knows_fencing = fenced_at == fenced_at_.end() || MOLDAU_MUTANT("late-heartbeat-unfences") ||
-                             Offset(request.current_metadata_offset) >= fenced_at->second;
+  const bool has_seen_fencing = fenced_at == fenced_at_.end() || MOLDAU_MUTANT("late-heartbeat-unfences") ||
+                                Offset(request.current_metadata_offset) >= fenced_at->second;
 
-  if (request.cordoned_log_dirs && now.metadata_version().has_cordoned_log_dirs() &&
+  if (request.cordoned_log_dirs && current.metadata_version().has_cordoned_log_dirs() &&
       broker->cordoned_log_dirs != request.cordoned_log_dirs) {
     auto change = change_of(*broker);
     change.cordoned_log_dirs = request.cordoned_log_dirs;
-    answer.records.push_back({std::move(change), change_of_cordoned});
+    outcome.records.push_back({std::move(change), cordoned_record_version});
   }
-  if (!request.offline_log_dirs.empty()) add_offline_directories(*broker, request.offline_log_dirs, answer.records);
+  if (!request.offline_log_dirs.empty()) add_offline_directories(*broker, request.offline_log_dirs, outcome.records);
 
   if (request.want_shut_down) {
-    if (broker->fenced || request.want_fence || may_stop(*broker, context)) {
-      if (!broker->fenced) add_fencing(*broker, answer.records);
-      answer.response.is_fenced = true;
-      answer.response.should_shut_down = true;
+    if (broker->fenced || request.want_fence || can_shut_down(*broker, context)) {
+      if (!broker->fenced) add_fencing(*broker, outcome.records);
+      outcome.response.is_fenced = true;
+      outcome.response.should_shut_down = true;
     } else if (!broker->in_controlled_shutdown) {
-      add_controlled_shutdown(*broker, answer.records);
-      sessions_.resign(broker->id, context.next_offset + static_cast<int64_t>(answer.records.size()) - 1);
+      add_controlled_shutdown(*broker, outcome.records);
+      sessions_.set_shutdown_offset(broker->id, context.next_offset + static_cast<int64_t>(outcome.records.size()) - 1);
     }
-  } else if (broker->fenced && !request.want_fence && answer.response.is_caught_up && knows_fencing &&
-             answer.response.cut_off_from.empty()) {
-    add_unfencing(*broker, answer.records);
-    answer.response.is_fenced = false;
+  } else if (broker->fenced && !request.want_fence && outcome.response.is_caught_up && has_seen_fencing &&
+             outcome.response.cut_off_from.empty()) {
+    add_unfencing(*broker, outcome.records);
+    outcome.response.is_fenced = false;
   } else if (!broker->fenced && request.want_fence) {
-    add_fencing(*broker, answer.records);
-    answer.response.is_fenced = true;
+    add_fencing(*broker, outcome.records);
+    outcome.response.is_fenced = true;
   }
-  return answer;
+  return outcome;
 }
 
-Answer<std::optional<int32_t>> Controller::fence_a_silent_broker(int64_t now_ms) {
-  Answer<std::optional<int32_t>> answer;
-  sessions_.note_check(now_ms);
+ControllerResult<std::optional<int32_t>> Controller::fence_one_expired_broker(int64_t now_ms) {
+  ControllerResult<std::optional<int32_t>> outcome;
+  sessions_.detect_stall(now_ms);
   for (const auto& [id, broker] : image()->brokers) {
-    if (broker->fenced || !sessions_.has_ended(id, now_ms)) continue;
-    add_fencing(*broker, answer.records);
-    answer.response = id;
+    if (broker->fenced || !sessions_.has_expired(id, now_ms)) continue;
+    add_fencing(*broker, outcome.records);
+    outcome.response = id;
     break;
   }
-  return answer;
+  return outcome;
 }
 
 }  // namespace moldau::controller

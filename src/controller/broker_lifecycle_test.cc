@@ -36,11 +36,11 @@ TEST(BrokerLifecycle, registration_unfencing_and_clean_restart_write_the_same_re
   world.register_broker(1, epoch);
   EXPECT_EQ(world.names_from(before), std::vector<std::string_view>{"RegisterBrokerRecord"});
   world.unfence(1);
-  const auto& back = std::get<protocol::PartitionChangeRecord>(world.log.back().message);
-  EXPECT_EQ(back.leader, 1);
-  EXPECT_EQ(back.isr, ids({1}));
-  EXPECT_EQ(back.eligible_leader_replicas, ids({}));
-  EXPECT_EQ(back.last_known_elr, ids({}));
+  const auto& reelection = std::get<protocol::PartitionChangeRecord>(world.log.back().message);
+  EXPECT_EQ(reelection.leader, 1);
+  EXPECT_EQ(reelection.isr, ids({1}));
+  EXPECT_EQ(reelection.eligible_leader_replicas, ids({}));
+  EXPECT_EQ(reelection.last_known_elr, ids({}));
   EXPECT_EQ(world.partition("t").leader_epoch, 2);
   EXPECT_EQ(world.partition("t").leader_recovery_state, metadata::LeaderRecoveryState::recovered);
 }
@@ -116,10 +116,10 @@ TEST(BrokerLifecycle, invalid_registrations_are_rejected_as_in_kafka) {
   request.log_dirs = {id_of(-1)};
   EXPECT_EQ(code_of(request), ErrorCode::invalid_registration) << "the directory belongs to broker 1";
   request = broker_registration(node, -1);
-  std::erase_if(request.features, [](const auto& one) { return one.name == "group.version"; });
+  std::erase_if(request.features, [](const auto& feature) { return feature.name == "group.version"; });
   EXPECT_EQ(code_of(request), ErrorCode::unsupported_version);
   request = broker_registration(node, -1);
-  std::erase_if(request.features, [](const auto& one) { return one.name == "metadata.version"; });
+  std::erase_if(request.features, [](const auto& feature) { return feature.name == "metadata.version"; });
   EXPECT_EQ(code_of(request), ErrorCode::invalid_registration);
   node.node_id = 2;
   node.log_dirs = {id_of(-2)};
@@ -133,8 +133,8 @@ TEST(BrokerLifecycle, the_same_incarnation_keeps_its_epoch_and_stays_unfenced) {
   World world;
   const metadata::Broker broker = *world.image().find_broker(1);
   LocalNode node{1, "c", broker.incarnation_id, {{"PLAINTEXT", "elsewhere", 9093, 0}}, {}, {id_of(-1)}};
-  const auto answer = world.send(broker_registration(node, -1));
-  EXPECT_EQ(answer.response.broker_epoch, broker.epoch);
+  const auto outcome = world.send(broker_registration(node, -1));
+  EXPECT_EQ(outcome.response.broker_epoch, broker.epoch);
   EXPECT_FALSE(world.image().find_broker(1)->fenced);
   EXPECT_EQ(world.image().find_broker(1)->endpoints.front().host, "elsewhere");
 }
@@ -191,11 +191,11 @@ protocol::AssignReplicasToDirsResponse assign(World& world, const Uuid& topic, i
   protocol::AssignReplicasToDirsRequest request;
   request.broker_id = 1;
   request.broker_epoch = world.image().find_broker(1)->epoch;
-  auto& asked = request.directories.emplace_back();
-  asked.id = directory;
-  auto& asked_topic = asked.topics.emplace_back();
-  asked_topic.topic_id = topic;
-  asked_topic.partitions.emplace_back().partition_index = partition;
+  auto& directory_request = request.directories.emplace_back();
+  directory_request.id = directory;
+  auto& topic_request = directory_request.topics.emplace_back();
+  topic_request.topic_id = topic;
+  topic_request.partitions.emplace_back().partition_index = partition;
   return world.send(request).response;
 }
 

@@ -14,8 +14,8 @@ using Brokers = std::vector<int32_t>;
   return std::ranges::find(brokers, broker) != brokers.end();
 }
 
-[[nodiscard]] inline bool contains_all(const Brokers& brokers, const Brokers& wanted) {
-  return std::ranges::all_of(wanted, [&](int32_t broker) { return contains(brokers, broker); });
+[[nodiscard]] inline bool contains_all(const Brokers& brokers, const Brokers& subset) {
+  return std::ranges::all_of(subset, [&](int32_t broker) { return contains(brokers, broker); });
 }
 
 [[nodiscard]] inline Brokers without(const Brokers& brokers, const Brokers& removed) {

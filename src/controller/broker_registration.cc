@@ -59,39 +59,40 @@ metadata::Broker new_broker(const BrokerRegistrationRequest& request, Offset epo
   broker.epoch = epoch.value();
   broker.rack = request.rack;
   broker.log_dirs = request.log_dirs;
-  for (const auto& one : request.listeners)
-    broker.endpoints.push_back({one.name, one.host, one.port, one.security_protocol});
-  for (const auto& one : request.features)
-    broker.features[one.name] = {one.min_supported_version, one.max_supported_version};
+  for (const auto& entry : request.listeners)
+    broker.endpoints.push_back({entry.name, entry.host, entry.port, entry.security_protocol});
+  for (const auto& entry : request.features)
+    broker.features[entry.name] = {entry.min_supported_version, entry.max_supported_version};
   return broker;
 }
 
 }  // namespace
 
-Answer<protocol::BrokerRegistrationResponse> Controller::handle(const BrokerRegistrationRequest& request,
-                                                                const RequestContext& context) {
-  Answer<protocol::BrokerRegistrationResponse> answer;
-  const MetadataImage& now = *image();
-  const auto refuse = [&](ErrorCode code) {
-    answer.response.error_code = code;
-    return answer;
+ControllerResult<protocol::BrokerRegistrationResponse> Controller::handle(const BrokerRegistrationRequest& request,
+                                                                          const RequestContext& context) {
+  ControllerResult<protocol::BrokerRegistrationResponse> outcome;
+  const MetadataImage& current = *image();
+  const auto reject = [&](ErrorCode code) {
+    outcome.response.error_code = code;
+    return outcome;
   };
-  if (request.cluster_id != options_.cluster_id) return refuse(ErrorCode::inconsistent_cluster_id);
+  if (request.cluster_id != options_.cluster_id) return reject(ErrorCode::inconsistent_cluster_id);
   // Controllers and brokers share one node id space.
   if (!options_.is_broker && request.broker_id == options_.node_id)
-    return refuse(ErrorCode::duplicate_broker_registration);
-  if (request.is_migrating_zk_broker) return refuse(ErrorCode::broker_id_not_registered);
-  const metadata::Broker* existing = now.find_broker(request.broker_id);
-  const bool is_same = existing != nullptr && existing->incarnation_id == request.incarnation_id;
+    return reject(ErrorCode::duplicate_broker_registration);
+  if (request.is_migrating_zk_broker) return reject(ErrorCode::broker_id_not_registered);
+  const metadata::Broker* existing = current.find_broker(request.broker_id);
+  const bool is_same_incarnation = existing != nullptr && existing->incarnation_id == request.incarnation_id;
   // Reject a new incarnation while the old one has a live session. Otherwise two processes with the same node.id would
   // keep displacing each other.
-  if (existing != nullptr && !is_same && !existing->fenced && sessions_.is_taken(existing->id, context.now_ms))
-    return refuse(ErrorCode::duplicate_broker_registration);
-  if (const ErrorCode code = check_directories(now, request); code != ErrorCode::none) return refuse(code);
-  if (const ErrorCode code = check_features(now, request); code != ErrorCode::none) return refuse(code);
+  if (existing != nullptr && !is_same_incarnation && !existing->fenced &&
+      sessions_.is_id_in_use(existing->id, context.now_ms))
+    return reject(ErrorCode::duplicate_broker_registration);
+  if (const ErrorCode code = check_directories(current, request); code != ErrorCode::none) return reject(code);
+  if (const ErrorCode code = check_features(current, request); code != ErrorCode::none) return reject(code);
 
   metadata::Broker broker = new_broker(request, context.next_offset);
-  if (is_same) {
+  if (is_same_incarnation) {
     broker.epoch = existing->epoch;
     broker.fenced = existing->fenced;
     broker.in_controlled_shutdown = existing->in_controlled_shutdown;
@@ -99,81 +100,81 @@ Answer<protocol::BrokerRegistrationResponse> Controller::handle(const BrokerRegi
   } else if (existing != nullptr) {
     // A broker that does not report its last epoch was not shut down cleanly and may have lost unflushed records
     // (KIP-966).
-    PartitionSweep sweep(now, options_);
+    PartitionSweep sweep(current, options_);
     const BrokerTopics::Topics& topics = broker_topics_.with_replicas_on(broker.id);
     const bool was_clean = request.previous_broker_epoch == existing->epoch;
     if (!was_clean && sweep.has_elr()) {
-      sweep.add_changes({.broker_shut_down_uncleanly = broker.id}, topics, in_isr_or_elr(broker.id), answer.records);
+      sweep.add_changes({.broker_shut_down_uncleanly = broker.id}, topics, in_isr_or_elr(broker.id), outcome.records);
     } else {
-      sweep.add_changes({.broker_to_remove = broker.id}, topics, in_isr(broker.id), answer.records);
+      sweep.add_changes({.broker_to_remove = broker.id}, topics, in_isr(broker.id), outcome.records);
     }
   }
-  answer.records.push_back(metadata::broker_record(broker, now.metadata_version()));
-  answer.response.broker_epoch = broker.epoch;
+  outcome.records.push_back(metadata::broker_record(broker, current.metadata_version()));
+  outcome.response.broker_epoch = broker.epoch;
   sessions_.registered(broker.id, context.now_ms);
-  return answer;
+  return outcome;
 }
 
-Answer<protocol::UnregisterBrokerResponse> Controller::handle(const protocol::UnregisterBrokerRequest& request,
-                                                              const RequestContext&) {
-  Answer<protocol::UnregisterBrokerResponse> answer;
+ControllerResult<protocol::UnregisterBrokerResponse> Controller::handle(
+    const protocol::UnregisterBrokerRequest& request, const RequestContext&) {
+  ControllerResult<protocol::UnregisterBrokerResponse> outcome;
   const metadata::Broker* broker = image()->find_broker(request.broker_id);
   if (broker == nullptr) {
-    answer.response.error_code = ErrorCode::broker_id_not_registered;
-    answer.response.error_message = fmt::format("Broker ID {} is not currently registered", request.broker_id);
-    return answer;
+    outcome.response.error_code = ErrorCode::broker_id_not_registered;
+    outcome.response.error_message = fmt::format("Broker ID {} is not currently registered", request.broker_id);
+    return outcome;
   }
-  answer.response.error_message = std::nullopt;
+  outcome.response.error_message = std::nullopt;
   PartitionSweep(*image(), options_)
       .add_changes({.broker_to_remove = broker->id, .broker_shut_down_uncleanly = broker->id},
-                   broker_topics_.with_replicas_on(broker->id), in_isr_or_elr(broker->id), answer.records);
+                   broker_topics_.with_replicas_on(broker->id), in_isr_or_elr(broker->id), outcome.records);
   protocol::UnregisterBrokerRecord record;
   record.broker_id = broker->id;
   record.broker_epoch = broker->epoch;
-  answer.records.push_back({std::move(record), 0});
-  return answer;
+  outcome.records.push_back({std::move(record), 0});
+  return outcome;
 }
 
-Answer<protocol::UnregisterControllerResponse> Controller::handle(const protocol::UnregisterControllerRequest& request,
-                                                                  const RequestContext&) {
-  const auto refuse = [](ErrorCode error, std::string message) {
-    Answer<protocol::UnregisterControllerResponse> refused;
-    refused.response.error_code = error;
-    refused.response.error_message = std::move(message);
-    return refused;
+ControllerResult<protocol::UnregisterControllerResponse> Controller::handle(
+    const protocol::UnregisterControllerRequest& request, const RequestContext&) {
+  const auto reject = [](ErrorCode error, std::string message) {
+    ControllerResult<protocol::UnregisterControllerResponse> rejected;
+    rejected.response.error_code = error;
+    rejected.response.error_message = std::move(message);
+    return rejected;
   };
   if (request.controller_id == options_.node_id)
-    return refuse(ErrorCode::invalid_request, "Controller cannot unregister itself while it is active.");
+    return reject(ErrorCode::invalid_request, "Controller cannot unregister itself while it is active.");
   if (!image()->metadata_version().has_controller_unregistration())
-    return refuse(ErrorCode::unsupported_version,
+    return reject(ErrorCode::unsupported_version,
                   "The current MetadataVersion is too old to support controller unregistration.");
   if (!image()->controllers.contains(request.controller_id))
-    return refuse(ErrorCode::controller_id_not_registered,
+    return reject(ErrorCode::controller_id_not_registered,
                   fmt::format("Controller ID {} is not currently registered.", request.controller_id));
-  Answer<protocol::UnregisterControllerResponse> answer;
+  ControllerResult<protocol::UnregisterControllerResponse> outcome;
   protocol::UnregisterControllerRecord record;
   record.controller_id = request.controller_id;
-  answer.records.push_back({std::move(record), 0});
-  return answer;
+  outcome.records.push_back({std::move(record), 0});
+  return outcome;
 }
 
-Answer<protocol::ControllerRegistrationResponse> Controller::handle(
+ControllerResult<protocol::ControllerRegistrationResponse> Controller::handle(
     const protocol::ControllerRegistrationRequest& request, const RequestContext&) {
-  Answer<protocol::ControllerRegistrationResponse> answer;
+  ControllerResult<protocol::ControllerRegistrationResponse> outcome;
   if (!image()->metadata_version().has_controller_registration()) {
-    answer.response.error_code = ErrorCode::unsupported_version;
-    answer.response.error_message = "The current MetadataVersion is too old to support controller registrations.";
-    return answer;
+    outcome.response.error_code = ErrorCode::unsupported_version;
+    outcome.response.error_message = "The current MetadataVersion is too old to support controller registrations.";
+    return outcome;
   }
   metadata::RegisteredController controller;
   controller.id = request.controller_id;
   controller.incarnation_id = request.incarnation_id;
-  for (const auto& one : request.listeners)
-    controller.endpoints.push_back({one.name, one.host, one.port, one.security_protocol});
-  for (const auto& one : request.features)
-    controller.features[one.name] = {one.min_supported_version, one.max_supported_version};
-  answer.records.push_back(metadata::controller_record(controller));
-  return answer;
+  for (const auto& entry : request.listeners)
+    controller.endpoints.push_back({entry.name, entry.host, entry.port, entry.security_protocol});
+  for (const auto& entry : request.features)
+    controller.features[entry.name] = {entry.min_supported_version, entry.max_supported_version};
+  outcome.records.push_back(metadata::controller_record(controller));
+  return outcome;
 }
 
 }  // namespace moldau::controller

@@ -17,27 +17,28 @@ void BrokerTopics::update(const metadata::MetadataImage& before, const metadata:
   }
   for (const auto& [id, change] : after.changes.topics) {
     const metadata::Topic* old = before.find_topic(id);
-    const metadata::Topic* now = after.image->find_topic(id);
+    const metadata::Topic* current = after.image->find_topic(id);
     for (const int32_t index : change.partitions) {
       if (const metadata::Partition* partition = old == nullptr ? nullptr : old->find(index)) count(id, *partition, -1);
-      if (const metadata::Partition* partition = now == nullptr ? nullptr : now->find(index)) count(id, *partition, 1);
+      if (const metadata::Partition* partition = current == nullptr ? nullptr : current->find(index))
+        count(id, *partition, 1);
     }
   }
 }
 
-void BrokerTopics::count(const Uuid& topic, const metadata::Partition& partition, int32_t by) {
-  for (const int32_t broker : partition.replicas) count(replicas_, broker, topic, by);
-  count(leaders_, partition.leader, topic, by);
+void BrokerTopics::count(const Uuid& topic, const metadata::Partition& partition, int32_t delta) {
+  for (const int32_t broker : partition.replicas) count(replicas_, broker, topic, delta);
+  count(leaders_, partition.leader, topic, delta);
 }
 
-void BrokerTopics::count(ByBroker& topics, int32_t broker, const Uuid& topic, int32_t by) {
-  const auto of_broker = topics.try_emplace(broker).first;
-  const auto counted = of_broker->second.try_emplace(topic).first;
-  counted->second += by;
-  MOLDAU_ASSERT(counted->second >= 0);
-  if (counted->second > 0) return;
-  of_broker->second.erase(counted);
-  if (of_broker->second.empty()) topics.erase(of_broker);
+void BrokerTopics::count(ByBroker& topics, int32_t broker, const Uuid& topic, int32_t delta) {
+  const auto broker_it = topics.try_emplace(broker).first;
+  const auto topic_it = broker_it->second.try_emplace(topic).first;
+  topic_it->second += delta;
+  MOLDAU_ASSERT(topic_it->second >= 0);
+  if (topic_it->second > 0) return;
+  broker_it->second.erase(topic_it);
+  if (broker_it->second.empty()) topics.erase(broker_it);
 }
 
 const BrokerTopics::Topics& BrokerTopics::find(const ByBroker& topics, int32_t broker) {

@@ -29,8 +29,8 @@ class BrokerTopics {
   using ByBroker = std::map<int32_t, Topics>;  // never contains empty maps or a count of 0
 
   [[nodiscard]] static const Topics& find(const ByBroker& topics, int32_t broker);
-  static void count(ByBroker& topics, int32_t broker, const Uuid& topic, int32_t by);
-  void count(const Uuid& topic, const metadata::Partition& partition, int32_t by);
+  static void count(ByBroker& topics, int32_t broker, const Uuid& topic, int32_t delta);
+  void count(const Uuid& topic, const metadata::Partition& partition, int32_t delta);
 
   ByBroker replicas_;
   ByBroker leaders_;

@@ -24,18 +24,19 @@ TEST(BrokerTopics, incremental_updates_match_a_full_rebuild) {
   world.shut_down(1);
 
   metadata::MetadataLoader loader;
-  BrokerTopics kept(*loader.image());
+  BrokerTopics incremental(*loader.image());
   for (size_t i = 0; i < world.log.size(); ++i) {
     const metadata::MetadataImagePtr before = loader.image();
     const auto published = loader.load(std::span(&world.log[i], 1), Offset(static_cast<int64_t>(i)), LeaderEpoch(1), 0);
     ASSERT_TRUE(published);
-    if (*published) kept.update(*before, **published);
-    EXPECT_EQ(kept, BrokerTopics(*loader.image())) << "record " << i << ", " << metadata::record_name(world.log[i]);
+    if (*published) incremental.update(*before, **published);
+    EXPECT_EQ(incremental, BrokerTopics(*loader.image()))
+        << "record " << i << ", " << metadata::record_name(world.log[i]);
   }
-  EXPECT_TRUE(kept.led_by(1).empty());
-  EXPECT_FALSE(kept.led_by(3).empty());
-  EXPECT_FALSE(kept.with_replicas_on(1).empty());
-  EXPECT_FALSE(kept.led_by(metadata::no_leader).empty()) << "broker 1 had the only replica of a partition";
+  EXPECT_TRUE(incremental.led_by(1).empty());
+  EXPECT_FALSE(incremental.led_by(3).empty());
+  EXPECT_FALSE(incremental.with_replicas_on(1).empty());
+  EXPECT_FALSE(incremental.led_by(metadata::no_leader).empty()) << "broker 1 had the only replica of a partition";
 }
 
 }  // namespace

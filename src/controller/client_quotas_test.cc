@@ -12,7 +12,7 @@ using protocol::AlterClientQuotasRequest;
 using protocol::ErrorCode;
 using Entity = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
-const std::optional<std::string> fallback;
+const std::optional<std::string> default_entity;
 
 AlterClientQuotasRequest::EntryData quota_change(const Entity& entity, std::string key, std::optional<double> value) {
   AlterClientQuotasRequest::EntryData entry;
@@ -25,22 +25,22 @@ AlterClientQuotasRequest::EntryData quota_change(const Entity& entity, std::stri
 std::string alter(World& world, const Entity& entity, const std::string& key, std::optional<double> value) {
   AlterClientQuotasRequest request;
   request.entries.push_back(quota_change(entity, key, value));
-  const auto answer = world.send(request);
-  const auto& entry = answer.response.entries.at(0);
+  const auto outcome = world.send(request);
+  const auto& entry = outcome.response.entries.at(0);
   EXPECT_EQ(entry.error_code == ErrorCode::none, !entry.error_message.has_value());
-  return entry.error_message.value_or(std::to_string(answer.records.size()));
+  return entry.error_message.value_or(std::to_string(outcome.records.size()));
 }
 
 TEST(AlterClientQuotas, writes_records_only_for_actual_changes) {
   World world;
-  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", fallback}}, "producer_byte_rate", 1000), "1");
-  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", fallback}}, "producer_byte_rate", 1000), "0");
+  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", default_entity}}, "producer_byte_rate", 1000), "1");
+  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", default_entity}}, "producer_byte_rate", 1000), "0");
   EXPECT_EQ(alter(world, {{"ip", "10.0.0.1"}}, "connection_creation_rate", 5), "1");
   const auto* values = world.image().client_quotas.find(metadata::QuotaEntity{{"user", "ann"}, {"client-id", {}}});
   ASSERT_NE(values, nullptr);
   EXPECT_EQ(values->at("producer_byte_rate"), 1000);
-  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", fallback}}, "consumer_byte_rate", {}), "0");
-  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", fallback}}, "producer_byte_rate", {}), "1");
+  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", default_entity}}, "consumer_byte_rate", {}), "0");
+  EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", default_entity}}, "producer_byte_rate", {}), "1");
   EXPECT_EQ(world.image().client_quotas.size(), 1U);
 }
 
@@ -60,19 +60,19 @@ TEST(AlterClientQuotas, rejects_invalid_entities_and_values) {
   EXPECT_EQ(alter(world, ann, "request_percentage", INFINITY), "Quota request_percentage must be a finite number");
   EXPECT_EQ(alter(world, ann, "producer_byte_rate", 1.5), "producer_byte_rate cannot be a fractional value.");
   EXPECT_EQ(alter(world, ann, "request_percentage", 1.5), "1");
-  EXPECT_EQ(alter(world, {{"ip", fallback}}, "connection_creation_rate", 3e9),
+  EXPECT_EQ(alter(world, {{"ip", default_entity}}, "connection_creation_rate", 3e9),
             "Proposed value for connection_creation_rate is too large for an INT.");
 
   AlterClientQuotasRequest twice;
   twice.entries = {quota_change(ann, "producer_byte_rate", 1), quota_change(ann, "consumer_byte_rate", 1)};
-  const auto answer = world.send(twice);
-  EXPECT_EQ(answer.records.size(), 1U);
-  EXPECT_EQ(answer.response.entries.at(1).error_code, ErrorCode::invalid_request);
+  const auto outcome = world.send(twice);
+  EXPECT_EQ(outcome.records.size(), 1U);
+  EXPECT_EQ(outcome.response.entries.at(1).error_code, ErrorCode::invalid_request);
 
-  AlterClientQuotasRequest dry;
-  dry.entries = {quota_change(ann, "producer_byte_rate", 7)};
-  dry.validate_only = true;
-  EXPECT_TRUE(world.send(dry).records.empty());
+  AlterClientQuotasRequest dry_run;
+  dry_run.entries = {quota_change(ann, "producer_byte_rate", 7)};
+  dry_run.validate_only = true;
+  EXPECT_TRUE(world.send(dry_run).records.empty());
 }
 
 class MutationQuotaTest : public testing::Test {
@@ -83,10 +83,10 @@ class MutationQuotaTest : public testing::Test {
                                         const Requester* requester) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back({name, partitions, 1, {}, {}, {}});
-    auto answer = world_.controller().handle(
+    auto outcome = world_.controller().handle(
         request, {.version = version, .now_ms = world_.now_ms, .next_offset = world_.end(), .requester = requester});
-    world_.append(answer.records);
-    return answer.response;
+    world_.append(outcome.records);
+    return outcome.response;
   }
 
   World world_;
@@ -97,9 +97,9 @@ TEST_F(MutationQuotaTest, rejects_new_api_versions_and_throttles_old_ones) {
   // The burst is eleven seconds' worth of quota, and the last request may overdraw it.
   EXPECT_EQ(create("a", 21, 7, &ann_).topics.at(0).error_code, ErrorCode::none);
   EXPECT_EQ(create("b", 5, 7, &ann_).throttle_time_ms, 0);
-  const auto refused = create("c", 1, 6, &ann_);
-  EXPECT_EQ(refused.topics.at(0).error_code, ErrorCode::throttling_quota_exceeded);
-  EXPECT_EQ(refused.throttle_time_ms, 2000);
+  const auto rejected = create("c", 1, 6, &ann_);
+  EXPECT_EQ(rejected.topics.at(0).error_code, ErrorCode::throttling_quota_exceeded);
+  EXPECT_EQ(rejected.throttle_time_ms, 2000);
   EXPECT_EQ(world_.image().find_topic("c"), nullptr);
   const auto delayed = create("c", 1, 5, &ann_);
   EXPECT_EQ(delayed.topics.at(0).error_code, ErrorCode::none);

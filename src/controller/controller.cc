@@ -23,7 +23,7 @@ Controller::Controller(ControllerOptions options, metadata::MetadataImagePtr sta
       broker_topics_(*loader_.image()),
       sessions_(options_.node_id, options_.broker_session_timeout_ms),
       mutation_quotas_(options_.mutation_quota_window) {
-  MOLDAU_ASSERT(options_.random_uuid && options_.random && options_.config.fixed != nullptr);
+  MOLDAU_ASSERT(options_.random_uuid && options_.random && options_.config.static_config != nullptr);
 }
 
 result<std::optional<metadata::PublishedMetadata>, std::string> Controller::replay(
@@ -38,14 +38,14 @@ result<std::optional<metadata::PublishedMetadata>, std::string> Controller::repl
   return published;
 }
 
-static constexpr size_t voters_of_durable_cluster = 3;
+static constexpr size_t durable_min_voters = 3;
 static constexpr int32_t durable_min_insync_replicas = 2;
 
 MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t now_ms, size_t voters) {
   // Without a session, a broker that failed along with the previous controller would remain a leader forever.
   sessions_ = Sessions(options_.node_id, options_.broker_session_timeout_ms);
   broken_links_ = BrokenLinks(options_.broker_session_timeout_ms / 2);
-  cut_off_epochs_.clear();
+  isolated_epochs_.clear();
   for (const auto& [id, broker] : image()->brokers)
     if (!broker->fenced && !MOLDAU_MUTANT("new-controller-forgets-sessions")) sessions_.begin(id, now_ms);
   MetadataRecords records;
@@ -74,8 +74,8 @@ MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t n
   }
   records.insert(records.end(), bootstrap.begin(), bootstrap.end());
   // The ELR depends on min.insync.replicas, so all brokers must use the same value: store it in the metadata (KIP-966).
-  const bool is_configured = options_.config.fixed->contains("min.insync.replicas");
-  const bool is_durable = options_.is_broker && voters >= voters_of_durable_cluster && !is_configured;
+  const bool is_configured = options_.config.static_config->contains("min.insync.replicas");
+  const bool is_durable = options_.is_broker && voters >= durable_min_voters && !is_configured;
   if (has_elr)
     records.push_back(
         cluster_min_insync_record(is_durable ? durable_min_insync_replicas : options_.default_min_insync_replicas));
@@ -83,32 +83,32 @@ MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t n
   return records;
 }
 
-metadata::AlteredConfigs<protocol::AlterConfigsResponse> Controller::handle(
+metadata::AlterConfigsResult<protocol::AlterConfigsResponse> Controller::handle(
     const protocol::AlterConfigsRequest& request, const RequestContext&) {
-  auto answer = metadata::alter_configs(request, options_.config, *image());
-  add_elr_clearing(*image(), answer.records);
-  return answer;
+  auto outcome = metadata::alter_configs(request, options_.config, *image());
+  add_elr_clearing(*image(), outcome.records);
+  return outcome;
 }
 
-metadata::AlteredConfigs<protocol::IncrementalAlterConfigsResponse> Controller::handle(
+metadata::AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> Controller::handle(
     const protocol::IncrementalAlterConfigsRequest& request, const RequestContext&) {
-  auto answer = metadata::incremental_alter_configs(request, options_.config, *image());
-  add_elr_clearing(*image(), answer.records);
-  return answer;
+  auto outcome = metadata::incremental_alter_configs(request, options_.config, *image());
+  add_elr_clearing(*image(), outcome.records);
+  return outcome;
 }
 
-Answer<protocol::AllocateProducerIdsResponse> Controller::handle(const protocol::AllocateProducerIdsRequest& request,
-                                                                 const RequestContext&) {
-  Answer<protocol::AllocateProducerIdsResponse> answer;
+ControllerResult<protocol::AllocateProducerIdsResponse> Controller::handle(
+    const protocol::AllocateProducerIdsRequest& request, const RequestContext&) {
+  ControllerResult<protocol::AllocateProducerIdsResponse> outcome;
   const metadata::Broker* broker = image()->find_broker(request.broker_id);
   if (broker == nullptr || broker->epoch != request.broker_epoch) {
-    answer.response.error_code = ErrorCode::stale_broker_epoch;
-    return answer;
+    outcome.response.error_code = ErrorCode::stale_broker_epoch;
+    return outcome;
   }
   const int64_t first = std::max<int64_t>(image()->next_producer_id, 0);
   if (first > std::numeric_limits<int64_t>::max() - producer_id_block_size) {
-    answer.response.error_code = ErrorCode::unknown_server_error;
-    return answer;
+    outcome.response.error_code = ErrorCode::unknown_server_error;
+    return outcome;
   }
   // The end of the block is committed before the broker receives it, so no later controller can reuse these ids
   // (KIP-730).
@@ -116,10 +116,10 @@ Answer<protocol::AllocateProducerIdsResponse> Controller::handle(const protocol:
   record.broker_id = request.broker_id;
   record.broker_epoch = request.broker_epoch;
   record.next_producer_id = first + (MOLDAU_MUTANT("producer-ids-given-again") ? 0 : producer_id_block_size);
-  answer.records.push_back({std::move(record), 0});
-  answer.response.producer_id_start = first;
-  answer.response.producer_id_len = producer_id_block_size;
-  return answer;
+  outcome.records.push_back({std::move(record), 0});
+  outcome.response.producer_id_start = first;
+  outcome.response.producer_id_len = producer_id_block_size;
+  return outcome;
 }
 
 }  // namespace moldau::controller

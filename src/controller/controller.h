@@ -71,7 +71,7 @@
 namespace moldau::controller {
 
 template <class Response>
-struct Answer {
+struct ControllerResult {
   metadata::MetadataRecords records;  // one atomic batch; empty if nothing changes
   Response response;
 };
@@ -83,17 +83,17 @@ struct RequestContext {
   Offset next_offset{0};  // the offset of the next record in the metadata log
   // The metadata offset that this process's shards have applied. For the local broker of a combined node, it is used
   // instead of the offset in its heartbeats.
-  Offset applied_here{INT64_MAX};
+  Offset local_applied_offset{INT64_MAX};
   const Requester* requester = nullptr;  // the client to charge quotas to; null for requests from nodes
-  std::optional<std::string> obstacle_to_kraft_upgrade = std::nullopt;  // why kraft.version cannot be upgraded now
+  std::optional<std::string> kraft_upgrade_error = std::nullopt;  // why kraft.version cannot be upgraded now
 };
 
 // A broker that sends heartbeats but is partitioned from some of its peers.
-struct CutOffBroker {
+struct IsolatedBroker {
   int32_t id = -1;
   std::vector<int32_t> peers;
   bool is_fenced = false;  // false if fencing it would make a partition unavailable
-  friend bool operator==(const CutOffBroker&, const CutOffBroker&) = default;
+  friend bool operator==(const IsolatedBroker&, const IsolatedBroker&) = default;
 };
 
 struct ControllerOptions {
@@ -139,59 +139,61 @@ class Controller {
                                                    size_t voters = 1);
 
   // Requests from clients. The caller has already authorized them.
-  [[nodiscard]] Answer<protocol::CreateTopicsResponse> handle(const protocol::CreateTopicsRequest&,
-                                                              const RequestContext&);
-  [[nodiscard]] Answer<protocol::DeleteTopicsResponse> handle(const protocol::DeleteTopicsRequest&,
-                                                              const RequestContext&);
-  [[nodiscard]] Answer<protocol::CreatePartitionsResponse> handle(const protocol::CreatePartitionsRequest&,
-                                                                  const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::CreateTopicsResponse> handle(const protocol::CreateTopicsRequest&,
+                                                                        const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::DeleteTopicsResponse> handle(const protocol::DeleteTopicsRequest&,
+                                                                        const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::CreatePartitionsResponse> handle(const protocol::CreatePartitionsRequest&,
+                                                                            const RequestContext&);
   // For these two APIs, the node that received the request has already validated its own configs and applied log
   // levels.
-  [[nodiscard]] metadata::AlteredConfigs<protocol::AlterConfigsResponse> handle(const protocol::AlterConfigsRequest&,
-                                                                                const RequestContext&);
-  [[nodiscard]] metadata::AlteredConfigs<protocol::IncrementalAlterConfigsResponse> handle(
+  [[nodiscard]] metadata::AlterConfigsResult<protocol::AlterConfigsResponse> handle(
+      const protocol::AlterConfigsRequest&, const RequestContext&);
+  [[nodiscard]] metadata::AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> handle(
       const protocol::IncrementalAlterConfigsRequest&, const RequestContext&);
-  [[nodiscard]] Answer<protocol::UpdateFeaturesResponse> handle(const protocol::UpdateFeaturesRequest&,
-                                                                const RequestContext&);
-  [[nodiscard]] Answer<protocol::AlterClientQuotasResponse> handle(const protocol::AlterClientQuotasRequest&,
-                                                                   const RequestContext&);
-  [[nodiscard]] Answer<protocol::ElectLeadersResponse> handle(const protocol::ElectLeadersRequest&,
-                                                              const RequestContext&);
-  [[nodiscard]] Answer<protocol::AlterPartitionReassignmentsResponse> handle(
+  [[nodiscard]] ControllerResult<protocol::UpdateFeaturesResponse> handle(const protocol::UpdateFeaturesRequest&,
+                                                                          const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::AlterClientQuotasResponse> handle(const protocol::AlterClientQuotasRequest&,
+                                                                             const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::ElectLeadersResponse> handle(const protocol::ElectLeadersRequest&,
+                                                                        const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::AlterPartitionReassignmentsResponse> handle(
       const protocol::AlterPartitionReassignmentsRequest&, const RequestContext&);
-  [[nodiscard]] Answer<protocol::CreateAclsResponse> handle(const protocol::CreateAclsRequest&, const RequestContext&);
-  [[nodiscard]] Answer<protocol::DeleteAclsResponse> handle(const protocol::DeleteAclsRequest&, const RequestContext&);
-  [[nodiscard]] Answer<protocol::UnregisterBrokerResponse> handle(const protocol::UnregisterBrokerRequest&,
-                                                                  const RequestContext&);
-  [[nodiscard]] Answer<protocol::UnregisterControllerResponse> handle(const protocol::UnregisterControllerRequest&,
+  [[nodiscard]] ControllerResult<protocol::CreateAclsResponse> handle(const protocol::CreateAclsRequest&,
                                                                       const RequestContext&);
-  [[nodiscard]] Answer<protocol::AlterUserScramCredentialsResponse> handle(
+  [[nodiscard]] ControllerResult<protocol::DeleteAclsResponse> handle(const protocol::DeleteAclsRequest&,
+                                                                      const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::UnregisterBrokerResponse> handle(const protocol::UnregisterBrokerRequest&,
+                                                                            const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::UnregisterControllerResponse> handle(
+      const protocol::UnregisterControllerRequest&, const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::AlterUserScramCredentialsResponse> handle(
       const protocol::AlterUserScramCredentialsRequest&, const RequestContext&);
 
   // Requests from brokers. A combined node also sends them to its own controller: it registers at startup, sends
   // heartbeats until it is unfenced, and on shutdown sends heartbeats with want_shut_down until it may stop.
-  [[nodiscard]] Answer<protocol::BrokerRegistrationResponse> handle(const protocol::BrokerRegistrationRequest&,
-                                                                    const RequestContext&);
-  [[nodiscard]] Answer<protocol::BrokerHeartbeatResponse> handle(const protocol::BrokerHeartbeatRequest&,
-                                                                 const RequestContext&);
-  [[nodiscard]] Answer<protocol::AlterPartitionResponse> handle(const protocol::AlterPartitionRequest&,
-                                                                const RequestContext&);
-  [[nodiscard]] Answer<protocol::AssignReplicasToDirsResponse> handle(const protocol::AssignReplicasToDirsRequest&,
-                                                                      const RequestContext&);
-  [[nodiscard]] Answer<protocol::AllocateProducerIdsResponse> handle(const protocol::AllocateProducerIdsRequest&,
-                                                                     const RequestContext&);
-  [[nodiscard]] Answer<protocol::ControllerRegistrationResponse> handle(const protocol::ControllerRegistrationRequest&,
-                                                                        const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::BrokerRegistrationResponse> handle(
+      const protocol::BrokerRegistrationRequest&, const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::BrokerHeartbeatResponse> handle(const protocol::BrokerHeartbeatRequest&,
+                                                                           const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::AlterPartitionResponse> handle(const protocol::AlterPartitionRequest&,
+                                                                          const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::AssignReplicasToDirsResponse> handle(
+      const protocol::AssignReplicasToDirsRequest&, const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::AllocateProducerIdsResponse> handle(
+      const protocol::AllocateProducerIdsRequest&, const RequestContext&);
+  [[nodiscard]] ControllerResult<protocol::ControllerRegistrationResponse> handle(
+      const protocol::ControllerRegistrationRequest&, const RequestContext&);
 
   // Early failure detection, ahead of the session timeout: the broker closed its connection, or its process is gone.
-  void lose_broker(int32_t id) { sessions_.lose(id); }
-  void end_broker(int32_t id);
+  void on_broker_disconnected(int32_t id) { sessions_.mark_disconnected(id); }
+  void on_broker_exited(int32_t id);
   // Fences one broker whose session has expired, and returns its id. Call several times per session timeout, and again
   // immediately after each fencing. Fencing one broker at a time lets each election see the previous fencings.
-  [[nodiscard]] Answer<std::optional<int32_t>> fence_a_silent_broker(int64_t now_ms);
+  [[nodiscard]] ControllerResult<std::optional<int32_t>> fence_one_expired_broker(int64_t now_ms);
   // Returns the broker with the most broken links, and fences it unless a partition depends on it. Call several times
   // per session timeout.
-  [[nodiscard]] Answer<std::optional<CutOffBroker>> fence_a_cut_off_broker(int64_t now_ms);
+  [[nodiscard]] ControllerResult<std::optional<IsolatedBroker>> fence_one_isolated_broker(int64_t now_ms);
   // Moves leadership back to preferred replicas that are in the ISR.
   [[nodiscard]] metadata::MetadataRecords elect_preferred_leaders() const;
   // Elects any live replica of a leaderless partition, if the topic allows unclean leader election.
@@ -203,10 +205,10 @@ class Controller {
   void add_controlled_shutdown(const metadata::Broker& broker, metadata::MetadataRecords& records) const;
   void add_offline_directories(const metadata::Broker& broker, const std::vector<Uuid>& offline,
                                metadata::MetadataRecords& records) const;
-  [[nodiscard]] bool may_stop(const metadata::Broker& broker, const RequestContext& context);
-  [[nodiscard]] bool can_spare(int32_t broker, const std::vector<int32_t>& peers) const;
+  [[nodiscard]] bool can_shut_down(const metadata::Broker& broker, const RequestContext& context);
+  [[nodiscard]] bool can_fence_safely(int32_t broker, const std::vector<int32_t>& peers) const;
   // The peers that a broker fenced for isolation still cannot reach. Empty once it may be unfenced.
-  [[nodiscard]] std::vector<int32_t> peers_that_keep_fenced(const metadata::Broker& broker, int64_t now_ms);
+  [[nodiscard]] std::vector<int32_t> peers_blocking_unfence(const metadata::Broker& broker, int64_t now_ms);
   // `strict_since`: the first API version that supports THROTTLING_QUOTA_EXCEEDED.
   [[nodiscard]] MutationQuota mutation_quota(const RequestContext& context, int16_t strict_since) {
     return mutation_quotas_.of(context.requester, image()->client_quotas, context.now_ms,
@@ -218,7 +220,7 @@ class Controller {
   BrokerTopics broker_topics_;
   Sessions sessions_;
   BrokenLinks broken_links_{options_.broker_session_timeout_ms / 2};
-  std::map<int32_t, int64_t> cut_off_epochs_;  // epochs of brokers that stay fenced while they have broken links
+  std::map<int32_t, int64_t> isolated_epochs_;  // epochs of brokers that stay fenced while they have broken links
   MutationQuotas mutation_quotas_;
   // Offset of each broker's latest fencing record, if this controller replayed it.
   std::map<int32_t, Offset> fenced_at_;

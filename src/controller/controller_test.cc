@@ -33,7 +33,7 @@ TEST(Bootstrap, three_combined_nodes_default_to_min_isr_2) {
   const auto first_min_insync = [](size_t voters, bool is_broker, const metadata::ConfigMap& fixed) {
     ControllerOptions options;
     options.is_broker = is_broker;
-    options.config.fixed = &fixed;
+    options.config.static_config = &fixed;
     options.random_uuid = [] { return id_of(1); };
     Controller controller(options, std::make_shared<const MetadataImage>());
     for (const auto& record : controller.activate(bootstrap_records(), 0, voters))
@@ -138,8 +138,8 @@ TEST(AlterConfigs, changing_min_insync_replicas_clears_the_elr) {
   world.create("t");
   protocol::IncrementalAlterConfigsRequest request;
   request.resources.push_back({2, "t", {{"min.insync.replicas", 0, "1", {}}, {"retention.ms", 0, "7", {}}}, {}});
-  const auto answer = world.send(request);
-  EXPECT_EQ(answer.response.responses.at(0).error_code, ErrorCode::none);
+  const auto outcome = world.send(request);
+  EXPECT_EQ(outcome.response.responses.at(0).error_code, ErrorCode::none);
   EXPECT_EQ(metadata::record_name(world.log.back()), "ClearElrRecord");
   EXPECT_EQ(world.image().find_configs(metadata::ResourceType::topic, "t").at("retention.ms"), "7");
 }
@@ -185,12 +185,13 @@ TEST(RandomHistory, replay_restores_the_image_and_every_leader_is_in_sync_and_ac
         }
       }
       for (const auto& [id, topic] : world.image().topics_by_id)
-        for (const metadata::Partition& one : topic->partitions) {
-          if (one.leader == -1) continue;
-          EXPECT_TRUE(world.image().is_active(one.leader)) << "seed " << seed << " step " << step;
-          EXPECT_NE(std::ranges::find(one.isr, one.leader), one.isr.end()) << "seed " << seed << " step " << step;
-          for (const int32_t eligible : one.eligible_leader_replicas)
-            EXPECT_EQ(std::ranges::find(one.isr, eligible), one.isr.end());
+        for (const metadata::Partition& partition : topic->partitions) {
+          if (partition.leader == -1) continue;
+          EXPECT_TRUE(world.image().is_active(partition.leader)) << "seed " << seed << " step " << step;
+          EXPECT_NE(std::ranges::find(partition.isr, partition.leader), partition.isr.end())
+              << "seed " << seed << " step " << step;
+          for (const int32_t eligible : partition.eligible_leader_replicas)
+            EXPECT_EQ(std::ranges::find(partition.isr, eligible), partition.isr.end());
         }
     }
     const metadata::MetadataImagePtr before = world.controller().image();

@@ -27,8 +27,8 @@ const metadata::Topic* find_target(const MetadataImage& image, std::string_view 
   return image.find_topic(metadata::schedule_target(image.find_configs(metadata::ResourceType::topic, topic)));
 }
 
-std::optional<ApiError> check_room_in_target(const MetadataImage& image, const PartitionsTopic& request,
-                                             const GrownTopics& grown) {
+std::optional<ApiError> check_target_partition_count(const MetadataImage& image, const PartitionsTopic& request,
+                                                     const GrownTopics& grown) {
   const metadata::Topic* target = find_target(image, request.name);
   if (target == nullptr) return std::nullopt;
   const auto found = grown.find(target->name);
@@ -59,31 +59,32 @@ result<std::vector<metadata::Partition>, ApiError> assigned_partitions(const Met
 }
 
 result<std::vector<metadata::Partition>, ApiError> new_partitions(const MetadataImage& image,
-                                                                  const PartitionsTopic& request, size_t room,
+                                                                  const PartitionsTopic& request, size_t max_additional,
                                                                   const GrownTopics& grown, MutationQuota& quota,
                                                                   const std::function<uint64_t()>& random) {
   const metadata::Topic* topic = image.find_topic(request.name);
   if (topic == nullptr) return fail(metadata::plain_error(ErrorCode::unknown_topic_or_partition));
-  const auto present = static_cast<int32_t>(topic->partitions.size());
-  if (request.count == present)
-    return fail(ApiError{ErrorCode::invalid_partitions, fmt::format("Topic already has {} partition(s).", present)});
-  if (request.count < present)
+  const auto current_count = static_cast<int32_t>(topic->partitions.size());
+  if (request.count == current_count)
+    return fail(
+        ApiError{ErrorCode::invalid_partitions, fmt::format("Topic already has {} partition(s).", current_count)});
+  if (request.count < current_count)
     return fail(ApiError{ErrorCode::invalid_partitions,
                          fmt::format("The topic {} currently has {} partition(s); {} would not be an increase.",
-                                     request.name, present, request.count)});
+                                     request.name, current_count, request.count)});
   if (protocol::is_internal_topic(request.name))
     return fail(ApiError{ErrorCode::invalid_topic_exception,
                          fmt::format("The partition count of {} cannot change: groups and transactions would move to "
                                      "coordinators that do not have their state.",
                                      request.name)});
-  if (auto error = check_room_in_target(image, request, grown)) return fail(std::move(*error));
-  const int32_t additional = request.count - present;
+  if (auto error = check_target_partition_count(image, request, grown)) return fail(std::move(*error));
+  const int32_t additional = request.count - current_count;
   if (request.assignments && request.assignments->size() != static_cast<size_t>(additional))
     return fail(ApiError{ErrorCode::invalid_replica_assignment,
                          fmt::format("Attempted to add {} additional partition(s), but only {} assignment(s) were "
                                      "specified.",
                                      additional, request.assignments->size())});
-  if (static_cast<size_t>(additional) > room)
+  if (static_cast<size_t>(additional) > max_additional)
     return fail(
         ApiError{ErrorCode::policy_violation,
                  fmt::format("Unable to perform excessively large batch operation: at most {} partitions can be "
@@ -92,50 +93,51 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
   if (auto error = quota.charge(static_cast<size_t>(additional))) return fail(std::move(*error));
   const size_t replication_factor = topic->partitions.empty() ? 1 : topic->partitions.front().replicas.size();
   const bool is_schedule = metadata::is_schedule_topic(image.find_configs(metadata::ResourceType::topic, request.name));
-  if (request.assignments) return assigned_partitions(image, request, present, replication_factor, is_schedule);
-  return placed_partitions(image, present, additional, static_cast<int16_t>(replication_factor), is_schedule, random);
+  if (request.assignments) return assigned_partitions(image, request, current_count, replication_factor, is_schedule);
+  return placed_partitions(image, current_count, additional, static_cast<int16_t>(replication_factor), is_schedule,
+                           random);
 }
 
 }  // namespace
 
-Answer<CreatePartitionsResponse> Controller::handle(const CreatePartitionsRequest& request,
-                                                    const RequestContext& context) {
-  Answer<CreatePartitionsResponse> answer;
-  const MetadataImage& now = *image();
+ControllerResult<CreatePartitionsResponse> Controller::handle(const CreatePartitionsRequest& request,
+                                                              const RequestContext& context) {
+  ControllerResult<CreatePartitionsResponse> outcome;
+  const MetadataImage& current = *image();
   const auto respond = [&](const std::string& name, const ApiError& error) {
     CreatePartitionsResponse::CreatePartitionsTopicResult result;
     result.name = name;
     result.error_code = error.code;
     if (!error.is_none()) result.error_message = error.message;
-    answer.response.results.push_back(std::move(result));
+    outcome.response.results.push_back(std::move(result));
   };
 
   MutationQuota quota = mutation_quota(context, 3);
-  std::map<std::string_view, int> times_named;
-  for (const PartitionsTopic& topic : request.topics) ++times_named[topic.name];
-  for (const auto& [name, times] : times_named)
+  std::map<std::string_view, int> occurrences;
+  for (const PartitionsTopic& topic : request.topics) ++occurrences[topic.name];
+  for (const auto& [name, times] : occurrences)
     if (times > 1) respond(std::string(name), {ErrorCode::invalid_request, "Duplicate topic name."});
 
   GrownTopics grown;
   // Schedule topics come last, because their targets may grow in the same request.
   for (const bool with_target : {false, true})
     for (const PartitionsTopic& topic : request.topics) {
-      if (times_named[topic.name] > 1 || (find_target(now, topic.name) != nullptr) != with_target) continue;
-      auto partitions =
-          new_partitions(now, topic, max_records_per_request - answer.records.size(), grown, quota, options_.random);
+      if (occurrences[topic.name] > 1 || (find_target(current, topic.name) != nullptr) != with_target) continue;
+      auto partitions = new_partitions(current, topic, max_records_per_request - outcome.records.size(), grown, quota,
+                                       options_.random);
       if (!partitions) {
         respond(topic.name, partitions.error());
         continue;
       }
-      const Uuid& id = now.find_topic(topic.name)->id;
+      const Uuid& id = current.find_topic(topic.name)->id;
       for (const metadata::Partition& partition : *partitions)
-        answer.records.push_back(metadata::partition_record(id, partition, now.metadata_version()));
+        outcome.records.push_back(metadata::partition_record(id, partition, current.metadata_version()));
       grown[topic.name] = topic.count;
       respond(topic.name, {});
     }
-  answer.response.throttle_time_ms = quota.throttle_time_ms();
-  if (request.validate_only) answer.records.clear();
-  return answer;
+  outcome.response.throttle_time_ms = quota.throttle_time_ms();
+  if (request.validate_only) outcome.records.clear();
+  return outcome;
 }
 
 }  // namespace moldau::controller

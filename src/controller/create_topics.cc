@@ -30,7 +30,7 @@ namespace {
 using CreatableTopic = CreateTopicsRequest::CreatableTopic;
 using TopicResult = CreateTopicsResponse::CreatableTopicResult;
 
-TopicResult failed(const std::string& name, const ApiError& error) {
+TopicResult topic_error(const std::string& name, const ApiError& error) {
   TopicResult result;
   result.name = name;
   result.error_code = error.code;
@@ -49,7 +49,7 @@ std::optional<ApiError> check_name(const MetadataImage& image, const std::string
   return std::nullopt;
 }
 
-result<metadata::ConfigMap, ApiError> wanted_configs(const CreatableTopic& topic) {
+result<metadata::ConfigMap, ApiError> requested_configs(const CreatableTopic& topic) {
   metadata::ConfigMap configs;
   std::string nulls;
   for (const auto& config : topic.configs) {
@@ -120,12 +120,12 @@ result<std::vector<metadata::Partition>, ApiError> partitions_of(const MetadataI
   return placed;
 }
 
-bool names_target(const CreatableTopic& topic) {
+bool has_schedule_target(const CreatableTopic& topic) {
   return std::ranges::any_of(topic.configs,
                              [](const auto& config) { return config.name == metadata::schedule_target_key; });
 }
 
-int64_t partitions_asked_for(const CreateTopicsRequest& request, int32_t default_count) {
+int64_t requested_partition_count(const CreateTopicsRequest& request, int32_t default_count) {
   int64_t count = 0;
   for (const CreatableTopic& topic : request.topics) {
     if (!topic.assignments.empty()) {
@@ -161,31 +161,33 @@ MetadataRecords records_of(const MetadataImage& image, const std::string& name, 
 
 }  // namespace
 
-Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& request, const RequestContext& context) {
-  Answer<CreateTopicsResponse> answer;
-  auto& results = answer.response.topics;
-  const MetadataImage& now = *image();
+ControllerResult<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& request,
+                                                          const RequestContext& context) {
+  ControllerResult<CreateTopicsResponse> outcome;
+  auto& results = outcome.response.topics;
+  const MetadataImage& current = *image();
 
-  if (partitions_asked_for(request, options_.default_num_partitions) > static_cast<int64_t>(max_records_per_request)) {
+  if (requested_partition_count(request, options_.default_num_partitions) >
+      static_cast<int64_t>(max_records_per_request)) {
     for (const CreatableTopic& topic : request.topics)
-      results.push_back(
-          failed(topic.name, {ErrorCode::policy_violation, "Excessively large number of partitions per request."}));
-    return answer;
+      results.push_back(topic_error(
+          topic.name, {ErrorCode::policy_violation, "Excessively large number of partitions per request."}));
+    return outcome;
   }
 
-  std::map<std::string_view, int> times_named;
-  for (const CreatableTopic& topic : request.topics) ++times_named[topic.name];
+  std::map<std::string_view, int> occurrences;
+  for (const CreatableTopic& topic : request.topics) ++occurrences[topic.name];
 
   MutationQuota quota = mutation_quota(context, 6);
-  const metadata::TopicConfig defaults =
-      metadata::topic_defaults(metadata::broker_layers(*options_.config.fixed, now, options_.config.node_id).effective);
-  metadata::ScheduleRules schedules(now, defaults);
+  const metadata::TopicConfig defaults = metadata::topic_defaults(
+      metadata::broker_layers(*options_.config.static_config, current, options_.config.node_id).effective);
+  metadata::ScheduleRules schedules(current, defaults);
   const auto create = [&](const CreatableTopic& topic) -> result<TopicResult, ApiError> {
-    if (auto error = check_name(now, topic.name)) return fail(std::move(*error));
-    MOLDAU_TRY(metadata::ConfigMap configs, wanted_configs(topic));
+    if (auto error = check_name(current, topic.name)) return fail(std::move(*error));
+    MOLDAU_TRY(metadata::ConfigMap configs, requested_configs(topic));
     if (auto error = metadata::check_topic_configs(configs, defaults); !error.is_none()) return fail(std::move(error));
-    MOLDAU_TRY(const auto partitions, partitions_of(now, topic, metadata::is_schedule_topic(configs), options_));
-    if (auto error = schedules.complete(topic.name, partitions.size(), configs); !error.is_none())
+    MOLDAU_TRY(const auto partitions, partitions_of(current, topic, metadata::is_schedule_topic(configs), options_));
+    if (auto error = schedules.validate_and_complete(topic.name, partitions.size(), configs); !error.is_none())
       return fail(std::move(error));
     if (auto error = quota.charge(partitions.size())) return fail(std::move(*error));
     schedules.accept(topic.name, partitions.size(), configs);
@@ -196,32 +198,33 @@ Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& reque
     created.error_message = std::nullopt;
     created.num_partitions = static_cast<int32_t>(partitions.size());
     created.replication_factor = static_cast<int16_t>(partitions.front().replicas.size());
-    created.configs = metadata::describe_new_topic(configs, options_.config, now);
-    auto records = records_of(now, topic.name, created.topic_id, configs, partitions);
-    answer.records.insert(answer.records.end(), std::make_move_iterator(records.begin()),
-                          std::make_move_iterator(records.end()));
+    created.configs = metadata::describe_new_topic(configs, options_.config, current);
+    auto records = records_of(current, topic.name, created.topic_id, configs, partitions);
+    outcome.records.insert(outcome.records.end(), std::make_move_iterator(records.begin()),
+                           std::make_move_iterator(records.end()));
     return created;
   };
 
   // Schedule topics come last, because their targets may be in the same request.
   for (const bool with_target : {false, true})
     for (const CreatableTopic& topic : request.topics) {
-      if (names_target(topic) != with_target) continue;
-      if (times_named[topic.name] > 1 || topic.name == protocol::cluster_metadata_topic) continue;
-      auto outcome = create(topic);
-      results.push_back(outcome ? std::move(*outcome) : failed(topic.name, outcome.error()));
+      if (has_schedule_target(topic) != with_target) continue;
+      if (occurrences[topic.name] > 1 || topic.name == protocol::cluster_metadata_topic) continue;
+      auto topic_result = create(topic);
+      results.push_back(topic_result ? std::move(*topic_result) : topic_error(topic.name, topic_result.error()));
     }
-  for (const auto& [name, times] : times_named) {
+  for (const auto& [name, times] : occurrences) {
     if (times > 1) {
-      results.push_back(failed(std::string(name), {ErrorCode::invalid_request, "Duplicate topic name."}));
+      results.push_back(topic_error(std::string(name), {ErrorCode::invalid_request, "Duplicate topic name."}));
     } else if (name == protocol::cluster_metadata_topic) {
-      results.push_back(failed(std::string(name), {ErrorCode::invalid_request,
-                                                   fmt::format("Creation of internal topic {} is prohibited.", name)}));
+      results.push_back(
+          topic_error(std::string(name),
+                      {ErrorCode::invalid_request, fmt::format("Creation of internal topic {} is prohibited.", name)}));
     }
   }
-  answer.response.throttle_time_ms = quota.throttle_time_ms();
-  if (request.validate_only) answer.records.clear();
-  return answer;
+  outcome.response.throttle_time_ms = quota.throttle_time_ms();
+  if (request.validate_only) outcome.records.clear();
+  return outcome;
 }
 
 }  // namespace moldau::controller

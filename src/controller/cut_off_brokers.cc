@@ -27,8 +27,8 @@ bool is_only_possible_leader(const MetadataImage& image, const Partition& partit
 
 // Whether the partition can meet min.insync.replicas with this broker, which is isolated from `peers`, but not without
 // it.
-bool completes_min_isr(const MetadataImage& image, const Partition& partition, int32_t broker, const Brokers& peers,
-                       int32_t min_insync_replicas) {
+bool is_needed_for_min_isr(const MetadataImage& image, const Partition& partition, int32_t broker, const Brokers& peers,
+                           int32_t min_insync_replicas) {
   const auto required = std::min<int64_t>(min_insync_replicas, std::ssize(partition.replicas));
   const auto is_other = [&](int32_t id) { return id != broker && image.is_active(id); };
   const auto is_reachable = [&](int32_t id) { return is_other(id) && !contains(peers, id); };
@@ -39,58 +39,61 @@ bool completes_min_isr(const MetadataImage& image, const Partition& partition, i
 }  // namespace
 
 // Fencing must not make an available partition unavailable.
-bool Controller::can_spare(int32_t broker, const Brokers& peers) const {
-  const MetadataImage& now = *image();
+bool Controller::can_fence_safely(int32_t broker, const Brokers& peers) const {
+  const MetadataImage& current = *image();
   for (const auto& [id, count] : broker_topics_.with_replicas_on(broker)) {
-    const metadata::Topic& topic = *now.find_topic(id);
-    const int32_t min_isr = effective_min_insync_replicas(now, topic.name, options_.default_min_insync_replicas);
+    const metadata::Topic& topic = *current.find_topic(id);
+    const int32_t min_isr = effective_min_insync_replicas(current, topic.name, options_.default_min_insync_replicas);
     for (const Partition& partition : topic.partitions) {
       if (!partition.has_replica(broker)) continue;
-      if (is_only_possible_leader(now, partition, broker) && !MOLDAU_MUTANT("cut-fences-last-replica")) return false;
-      if (completes_min_isr(now, partition, broker, peers, min_isr) && !MOLDAU_MUTANT("cut-fences-below-min-isr"))
+      if (is_only_possible_leader(current, partition, broker) && !MOLDAU_MUTANT("cut-fences-last-replica"))
+        return false;
+      if (is_needed_for_min_isr(current, partition, broker, peers, min_isr) &&
+          !MOLDAU_MUTANT("cut-fences-below-min-isr"))
         return false;
     }
   }
   return true;
 }
 
-Answer<std::optional<CutOffBroker>> Controller::fence_a_cut_off_broker(int64_t now_ms) {
-  std::vector<CutOffBroker> candidates;
+ControllerResult<std::optional<IsolatedBroker>> Controller::fence_one_isolated_broker(int64_t now_ms) {
+  std::vector<IsolatedBroker> candidates;
   for (const int32_t id : broken_links_.worst_connected(*image(), now_ms)) {
     Brokers peers = broken_links_.peers_of(*image(), id, now_ms);
-    const bool is_fenced = can_spare(id, peers);
+    const bool is_fenced = can_fence_safely(id, peers);
     candidates.push_back({.id = id, .peers = std::move(peers), .is_fenced = is_fenced});
   }
   if (candidates.empty()) return {};
-  const CutOffBroker chosen = std::ranges::max(candidates, {}, [this](const CutOffBroker& one) {
+  const IsolatedBroker chosen = std::ranges::max(candidates, {}, [this](const IsolatedBroker& candidate) {
     int64_t leaderships = 0;
-    for (const auto& [topic, count] : broker_topics_.led_by(one.id)) leaderships += count;
-    return std::tuple(one.is_fenced, -leaderships, one.id);
+    for (const auto& [topic, count] : broker_topics_.led_by(candidate.id)) leaderships += count;
+    return std::tuple(candidate.is_fenced, -leaderships, candidate.id);
   });
-  Answer<std::optional<CutOffBroker>> answer{.response = chosen};
-  if (!chosen.is_fenced) return answer;
+  ControllerResult<std::optional<IsolatedBroker>> outcome{.response = chosen};
+  if (!chosen.is_fenced) return outcome;
   const metadata::Broker& broker = *image()->find_broker(chosen.id);
-  add_fencing(broker, answer.records);
-  cut_off_epochs_[broker.id] = broker.epoch;
-  return answer;
+  add_fencing(broker, outcome.records);
+  isolated_epochs_[broker.id] = broker.epoch;
+  return outcome;
 }
 
 // The broker's port refuses connections. If it still sends heartbeats, a firewall must be rejecting them, so treat it
 // as isolated to keep it from flapping.
-void Controller::end_broker(int32_t id) {
-  sessions_.end(id);
+void Controller::on_broker_exited(int32_t id) {
+  sessions_.expire(id);
   if (const metadata::Broker* broker = image()->find_broker(id);
       broker != nullptr && !MOLDAU_MUTANT("refusing-broker-flaps"))
-    cut_off_epochs_[id] = broker->epoch;
+    isolated_epochs_[id] = broker->epoch;
 }
 
-Brokers Controller::peers_that_keep_fenced(const metadata::Broker& broker, int64_t now_ms) {
-  const auto cut_off = cut_off_epochs_.find(broker.id);
-  if (cut_off == cut_off_epochs_.end() || cut_off->second != broker.epoch || MOLDAU_MUTANT("cut-off-broker-unfenced"))
+Brokers Controller::peers_blocking_unfence(const metadata::Broker& broker, int64_t now_ms) {
+  const auto isolated = isolated_epochs_.find(broker.id);
+  if (isolated == isolated_epochs_.end() || isolated->second != broker.epoch ||
+      MOLDAU_MUTANT("cut-off-broker-unfenced"))
     return {};
   Brokers peers = broken_links_.peers_of(*image(), broker.id, now_ms);
-  if (!peers.empty() && can_spare(broker.id, peers)) return peers;
-  cut_off_epochs_.erase(cut_off);
+  if (!peers.empty() && can_fence_safely(broker.id, peers)) return peers;
+  isolated_epochs_.erase(isolated);
   return {};
 }
 

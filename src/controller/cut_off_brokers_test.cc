@@ -27,7 +27,7 @@ struct IsolatedBrokers : ::testing::Test {
   }
 
   // Each second, every running broker sends a heartbeat and the controller runs its check.
-  void pass_seconds(int seconds) {
+  void advance_seconds(int seconds) {
     for (int second = 0; second < seconds; ++second) {
       world.now_ms += 1000;
       for (const int32_t id : running) {
@@ -36,90 +36,90 @@ struct IsolatedBrokers : ::testing::Test {
         request.broker_epoch = world.image().find_broker(id)->epoch;
         request.current_metadata_offset = world.end().value() - 1;
         request.unreachable_brokers = unreachable[id];
-        told[id] = world.send(request).response.cut_off_from;
+        isolated_from[id] = world.send(request).response.cut_off_from;
       }
-      const auto answer = world.controller().fence_a_cut_off_broker(world.now_ms);
-      world.append(answer.records);
-      named = answer.response;
-      if (named && named->is_fenced) fenced.push_back(named->id);
+      const auto outcome = world.controller().fence_one_isolated_broker(world.now_ms);
+      world.append(outcome.records);
+      last_result = outcome.response;
+      if (last_result && last_result->is_fenced) fenced.push_back(last_result->id);
     }
   }
 
   World world{3, 100};
   std::set<int32_t> running{1, 2, 3};
-  std::map<int32_t, std::vector<int32_t>> unreachable;  // what each broker reports
-  std::map<int32_t, std::vector<int32_t>> told;         // the peers listed in each heartbeat response
-  std::optional<CutOffBroker> named;                    // result of the last check
-  std::vector<int32_t> fenced;                          // brokers fenced so far
+  std::map<int32_t, std::vector<int32_t>> unreachable;    // what each broker reports
+  std::map<int32_t, std::vector<int32_t>> isolated_from;  // the peers listed in each heartbeat response
+  std::optional<IsolatedBroker> last_result;              // result of the last check
+  std::vector<int32_t> fenced;                            // brokers fenced so far
 };
 
 TEST_F(IsolatedBrokers, one_end_is_fenced_until_the_link_recovers) {
   unreachable = {{1, {2}}, {2, {1}}};
-  pass_seconds(30);
+  advance_seconds(30);
   EXPECT_THAT(fenced, ElementsAre(2));
   EXPECT_TRUE(world.controller().image()->find_broker(2)->fenced);
-  EXPECT_THAT(told[2], ElementsAre(1));
+  EXPECT_THAT(isolated_from[2], ElementsAre(1));
   for (size_t index = 0; index < 3; ++index) EXPECT_THAT(world.partition("t", index).leader, ::testing::AnyOf(1, 3));
 
   unreachable.clear();
-  pass_seconds(1);
+  advance_seconds(1);
   EXPECT_TRUE(world.image().is_active(2));
-  EXPECT_THAT(told[2], IsEmpty());
+  EXPECT_THAT(isolated_from[2], IsEmpty());
 }
 
 TEST_F(IsolatedBrokers, broker_with_most_broken_links_is_fenced) {
   unreachable[3] = {1};
-  pass_seconds(3);
+  advance_seconds(3);
   unreachable[2] = {1};
-  pass_seconds(30);
+  advance_seconds(30);
   EXPECT_THAT(fenced, ElementsAre(1));
 }
 
 TEST_F(IsolatedBrokers, tie_fences_the_broker_with_fewer_leaders) {
   create_on("more", {2, 1, 3});
   unreachable[1] = {2};
-  pass_seconds(30);
+  advance_seconds(30);
   EXPECT_THAT(fenced, ElementsAre(1));
 }
 
 TEST_F(IsolatedBrokers, broker_without_heartbeats_is_left_to_the_session_timeout) {
-  pass_seconds(1);
+  advance_seconds(1);
   running.erase(1);
   unreachable[3] = {1};
-  pass_seconds(30);
+  advance_seconds(30);
   EXPECT_THAT(fenced, IsEmpty());
 }
 
 TEST_F(IsolatedBrokers, the_only_replica_of_a_partition_is_not_fenced) {
   create_on("only", {1});
   unreachable = {{2, {1}}, {3, {1}}};
-  pass_seconds(30);
+  advance_seconds(30);
   EXPECT_THAT(fenced, IsEmpty()) << "the two healthy brokers are not fenced either";
-  EXPECT_EQ(named, (CutOffBroker{.id = 1, .peers = {2, 3}, .is_fenced = false}));
+  EXPECT_EQ(last_result, (IsolatedBroker{.id = 1, .peers = {2, 3}, .is_fenced = false}));
 }
 
 TEST_F(IsolatedBrokers, fencing_preserves_min_isr) {
   world.append({cluster_min_insync_record(2)});
   create_on("pair", {3, 2});
   unreachable = {{1, {2}}, {2, {1}}};
-  pass_seconds(30);
+  advance_seconds(30);
   EXPECT_THAT(fenced, ElementsAre(1));
 }
 
 TEST_F(IsolatedBrokers, broker_is_unfenced_when_a_partition_needs_it) {
   world.append({cluster_min_insync_record(2)});
   unreachable = {{1, {2}}, {2, {1}}};
-  pass_seconds(10);
+  advance_seconds(10);
   ASSERT_THAT(fenced, ElementsAre(2));
   create_on("pair", {3, 2});
-  pass_seconds(1);
+  advance_seconds(1);
   EXPECT_TRUE(world.image().is_active(2));
 }
 
 TEST_F(IsolatedBrokers, self_reports_and_unknown_brokers_are_ignored) {
   unreachable[1] = {1, -1, 77};
-  pass_seconds(30);
-  EXPECT_EQ(named, std::nullopt);
+  advance_seconds(30);
+  EXPECT_EQ(last_result, std::nullopt);
   EXPECT_THAT(fenced, IsEmpty());
 }
 

@@ -20,7 +20,7 @@
 namespace moldau::controller {
 
 // The delegation.token.* configs.
-struct TokenRules {
+struct TokenConfig {
   std::string secret_key;  // empty: tokens are disabled
   int64_t max_lifetime_ms = 604'800'000;
   int64_t expiry_time_ms = 86'400'000;
@@ -28,7 +28,7 @@ struct TokenRules {
   // Exceeding either limit returns POLICY_VIOLATION.
   int64_t max_bytes = INT64_MAX;
 };
-[[nodiscard]] TokenRules token_rules(const metadata::ConfigMap& given);
+[[nodiscard]] TokenConfig token_config(const metadata::ConfigMap& configs);
 
 struct TokenCaller {
   std::string principal;
@@ -36,15 +36,15 @@ struct TokenCaller {
 };
 
 // The request specifies the owner and the renewers. The owner defaults to the caller.
-[[nodiscard]] Answer<protocol::CreateDelegationTokenResponse> create_token(
+[[nodiscard]] ControllerResult<protocol::CreateDelegationTokenResponse> create_token(
     const metadata::MetadataImage& image, const protocol::CreateDelegationTokenRequest& request,
-    const TokenCaller& caller, const TokenRules& rules, const Uuid& new_id);
-[[nodiscard]] Answer<protocol::RenewDelegationTokenResponse> renew_token(
+    const TokenCaller& caller, const TokenConfig& config, const Uuid& new_id);
+[[nodiscard]] ControllerResult<protocol::RenewDelegationTokenResponse> renew_token(
     const metadata::MetadataImage& image, const protocol::RenewDelegationTokenRequest& request,
-    const TokenCaller& caller, const TokenRules& rules);
-[[nodiscard]] Answer<protocol::ExpireDelegationTokenResponse> expire_token(
+    const TokenCaller& caller, const TokenConfig& config);
+[[nodiscard]] ControllerResult<protocol::ExpireDelegationTokenResponse> expire_token(
     const metadata::MetadataImage& image, const protocol::ExpireDelegationTokenRequest& request,
-    const TokenCaller& caller, const TokenRules& rules);
+    const TokenCaller& caller, const TokenConfig& config);
 
 // Returns records that remove expired tokens, at most max_records_per_request per call.
 [[nodiscard]] metadata::MetadataRecords remove_expired_tokens(const metadata::MetadataImage& image, int64_t now_ms);

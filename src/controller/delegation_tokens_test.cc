@@ -14,15 +14,15 @@ constexpr int64_t now_ms = 1'700'000'000'000;
 // A cluster in which alice has a token that bob may renew.
 struct DelegationTokens : testing::Test {
   World world;
-  TokenRules rules{.secret_key = "secret", .max_lifetime_ms = 1000, .expiry_time_ms = 100};
+  TokenConfig config{.secret_key = "secret", .max_lifetime_ms = 1000, .expiry_time_ms = 100};
   Bytes hmac;
 
   const metadata::MetadataImage& image() { return world.image(); }
 
   protocol::CreateDelegationTokenResponse create(const protocol::CreateDelegationTokenRequest& request) {
-    auto answer = create_token(image(), request, {"User:alice", now_ms}, rules, id_of(1));
-    world.append(answer.records);
-    return answer.response;
+    auto outcome = create_token(image(), request, {"User:alice", now_ms}, config, id_of(1));
+    world.append(outcome.records);
+    return outcome.response;
   }
   void SetUp() override {
     protocol::CreateDelegationTokenRequest request;
@@ -32,21 +32,21 @@ struct DelegationTokens : testing::Test {
     hmac = created.hmac;
   }
   // Returns the error code and the token's expiry time relative to now_ms.
-  std::pair<ErrorCode, int64_t> renew(const std::string& who, int64_t period_ms, int64_t at_ms = now_ms) {
+  std::pair<ErrorCode, int64_t> renew(const std::string& principal, int64_t period_ms, int64_t at_ms = now_ms) {
     protocol::RenewDelegationTokenRequest request;
     request.hmac = hmac;
     request.renew_period_ms = period_ms;
-    const auto answer = renew_token(image(), request, {who, at_ms}, rules);
-    world.append(answer.records);
-    return {answer.response.error_code, answer.response.expiry_timestamp_ms - now_ms};
+    const auto outcome = renew_token(image(), request, {principal, at_ms}, config);
+    world.append(outcome.records);
+    return {outcome.response.error_code, outcome.response.expiry_timestamp_ms - now_ms};
   }
-  ErrorCode expire(const std::string& who, int64_t period_ms, int64_t at_ms = now_ms) {
+  ErrorCode expire(const std::string& principal, int64_t period_ms, int64_t at_ms = now_ms) {
     protocol::ExpireDelegationTokenRequest request;
     request.hmac = hmac;
     request.expiry_time_period_ms = period_ms;
-    const auto answer = expire_token(image(), request, {who, at_ms}, rules);
-    world.append(answer.records);
-    return answer.response.error_code;
+    const auto outcome = expire_token(image(), request, {principal, at_ms}, config);
+    world.append(outcome.records);
+    return outcome.response.error_code;
   }
 };
 
@@ -65,12 +65,12 @@ TEST_F(DelegationTokens, support_a_different_owner_and_a_shorter_lifetime) {
   request.owner_principal_type = "User";
   request.owner_principal_name = "carol";
   request.max_lifetime_ms = 50;
-  const auto answer = create_token(image(), request, {"User:alice", now_ms}, rules, id_of(2));
-  ASSERT_EQ(answer.records.size(), 1);
-  const auto& record = std::get<protocol::DelegationTokenRecord>(answer.records.front().message);
+  const auto outcome = create_token(image(), request, {"User:alice", now_ms}, config, id_of(2));
+  ASSERT_EQ(outcome.records.size(), 1);
+  const auto& record = std::get<protocol::DelegationTokenRecord>(outcome.records.front().message);
   EXPECT_EQ(record.owner, "User:carol");
   EXPECT_EQ(record.requester, "User:alice");
-  EXPECT_EQ(answer.response.expiry_timestamp_ms, now_ms + 50);
+  EXPECT_EQ(outcome.response.expiry_timestamp_ms, now_ms + 50);
 
   request.renewers.push_back({"Group", "g", {}});
   EXPECT_EQ(create(request).error_code, ErrorCode::invalid_principal_type);
@@ -83,7 +83,7 @@ TEST_F(DelegationTokens, are_renewable_by_owner_and_renewers_until_max_lifetime)
   EXPECT_EQ(renew("User:alice", -1, now_ms + 50), std::pair(ErrorCode::none, int64_t{150}));
   EXPECT_EQ(renew("User:bob", 20, now_ms + 150), std::pair(ErrorCode::none, int64_t{170}));
   EXPECT_EQ(renew("User:carol", -1).first, ErrorCode::delegation_token_owner_mismatch);
-  rules.expiry_time_ms = INT64_MAX;
+  config.expiry_time_ms = INT64_MAX;
   EXPECT_EQ(renew("User:bob", -1), std::pair(ErrorCode::none, int64_t{1000}));
   EXPECT_EQ(renew("User:bob", -1, now_ms + 1001).first, ErrorCode::delegation_token_expired);
   hmac[0] ^= std::byte{1};
@@ -105,7 +105,7 @@ TEST_F(DelegationTokens, are_removed_after_they_have_expired) {
 }
 
 TEST_F(DelegationTokens, need_a_secret_key) {
-  rules.secret_key.clear();
+  config.secret_key.clear();
   EXPECT_EQ(create({}).error_code, ErrorCode::delegation_token_auth_disabled);
   EXPECT_EQ(renew("User:alice", -1).first, ErrorCode::delegation_token_auth_disabled);
   EXPECT_EQ(expire("User:alice", -1), ErrorCode::delegation_token_auth_disabled);
@@ -121,13 +121,13 @@ TEST_F(DelegationTokens, oversized_requests_are_rejected) {
 }
 
 TEST_F(DelegationTokens, are_limited_per_owner_and_in_total) {
-  rules.max_bytes = 10'000;
+  config.max_bytes = 10'000;
   const auto create_all = [&](const std::string& owner) {
     int created = 0;
     for (; created < 100; ++created) {
-      const auto answer = create_token(image(), {}, {owner, now_ms}, rules, Uuid{7, image().offset.value()});
-      if (answer.response.error_code == ErrorCode::policy_violation) break;
-      world.append(answer.records);
+      const auto outcome = create_token(image(), {}, {owner, now_ms}, config, Uuid{7, image().offset.value()});
+      if (outcome.response.error_code == ErrorCode::policy_violation) break;
+      world.append(outcome.records);
     }
     return created;
   };

@@ -19,7 +19,7 @@ void set_result(PartitionResult& result, ErrorCode error, std::string reason) {
   result.error_message = std::move(reason);
 }
 
-bool has_wanted_leader(const metadata::Partition& partition, ElectionType type) {
+bool is_election_unneeded(const metadata::Partition& partition, ElectionType type) {
   return type == ElectionType::preferred ? partition.leader == partition.replicas.front()
                                          : partition.leader != metadata::no_leader;
 }
@@ -32,7 +32,7 @@ class Elections {
 
   PartitionResult elect(const metadata::Topic& topic, const metadata::Partition& partition) {
     PartitionResult result{.partition_id = partition.index, .error_message = std::nullopt};
-    if (has_wanted_leader(partition, type_)) {
+    if (is_election_unneeded(partition, type_)) {
       set_result(result, ErrorCode::election_not_needed, "Leader election not needed for topic partition.");
       return result;
     }
@@ -56,49 +56,51 @@ class Elections {
 
 }  // namespace
 
-Answer<ElectLeadersResponse> Controller::handle(const protocol::ElectLeadersRequest& request, const RequestContext&) {
-  const metadata::MetadataImage& now = *image();
-  Answer<ElectLeadersResponse> answer;
+ControllerResult<ElectLeadersResponse> Controller::handle(const protocol::ElectLeadersRequest& request,
+                                                          const RequestContext&) {
+  const metadata::MetadataImage& current = *image();
+  ControllerResult<ElectLeadersResponse> outcome;
   const auto type = static_cast<ElectionType>(request.election_type);
   const bool is_known_type = type == ElectionType::preferred || type == ElectionType::unclean;
-  if (!is_known_type) answer.response.error_code = ErrorCode::invalid_request;
-  Elections elections(now, options_, type);
+  if (!is_known_type) outcome.response.error_code = ErrorCode::invalid_request;
+  Elections elections(current, options_, type);
 
   if (!request.topic_partitions) {
-    if (!is_known_type) return answer;
-    for (const auto& [name, topic] : now.topics_by_name) {
-      auto& results = answer.response.replica_election_results.emplace_back();
+    if (!is_known_type) return outcome;
+    for (const auto& [name, topic] : current.topics_by_name) {
+      auto& results = outcome.response.replica_election_results.emplace_back();
       results.topic = name;
       for (const metadata::Partition& partition : topic->partitions) {
         PartitionResult result = elections.elect(*topic, partition);
         if (result.error_code != ErrorCode::election_not_needed) results.partition_result.push_back(std::move(result));
       }
     }
-    answer.records = elections.take_records();
-    return answer;
+    outcome.records = elections.take_records();
+    return outcome;
   }
 
-  for (const auto& asked : *request.topic_partitions) {
-    const metadata::Topic* topic = now.find_topic(asked.topic);
-    auto& results = answer.response.replica_election_results.emplace_back();
-    results.topic = asked.topic;
-    for (const int32_t index : asked.partitions) {
+  for (const auto& topic_request : *request.topic_partitions) {
+    const metadata::Topic* topic = current.find_topic(topic_request.topic);
+    auto& results = outcome.response.replica_election_results.emplace_back();
+    results.topic = topic_request.topic;
+    for (const int32_t index : topic_request.partitions) {
       const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(index);
       auto& result = results.partition_result.emplace_back();
       result.partition_id = index;
       if (!is_known_type)
         set_result(result, ErrorCode::invalid_request, fmt::format("Unknown election type {}", request.election_type));
       else if (topic == nullptr)
-        set_result(result, ErrorCode::unknown_topic_or_partition, fmt::format("No such topic as {}", asked.topic));
+        set_result(result, ErrorCode::unknown_topic_or_partition,
+                   fmt::format("No such topic as {}", topic_request.topic));
       else if (partition == nullptr)
         set_result(result, ErrorCode::unknown_topic_or_partition,
-                   fmt::format("No such partition as {}-{}", asked.topic, index));
+                   fmt::format("No such partition as {}-{}", topic_request.topic, index));
       else
         result = elections.elect(*topic, *partition);
     }
   }
-  answer.records = elections.take_records();
-  return answer;
+  outcome.records = elections.take_records();
+  return outcome;
 }
 
 }  // namespace moldau::controller

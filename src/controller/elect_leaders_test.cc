@@ -33,10 +33,10 @@ TEST(ElectLeaders, reports_unneeded_and_invalid_elections) {
 
   protocol::ElectLeadersRequest all;
   all.topic_partitions = std::nullopt;
-  const auto answer = world.send(all);
-  EXPECT_TRUE(answer.records.empty());
-  ASSERT_EQ(answer.response.replica_election_results.size(), 1U);
-  EXPECT_TRUE(answer.response.replica_election_results[0].partition_result.empty());
+  const auto outcome = world.send(all);
+  EXPECT_TRUE(outcome.records.empty());
+  ASSERT_EQ(outcome.response.replica_election_results.size(), 1U);
+  EXPECT_TRUE(outcome.response.replica_election_results[0].partition_result.empty());
 }
 
 TEST(ElectLeaders, elects_the_preferred_replica) {
@@ -64,7 +64,7 @@ TEST(ElectLeaders, elects_out_of_sync_replica_only_in_unclean_election) {
   World world(2);
   world.create("t", 1, 2);
   const int32_t leader = world.partition("t").leader;
-  const int32_t behind = 3 - leader;
+  const int32_t lagging = 3 - leader;
   protocol::PartitionChangeRecord fell_behind;
   fell_behind.topic_id = world.image().find_topic("t")->id;
   fell_behind.partition_id = 0;
@@ -74,8 +74,8 @@ TEST(ElectLeaders, elects_out_of_sync_replica_only_in_unclean_election) {
   ASSERT_EQ(world.partition("t").leader, metadata::no_leader);
   EXPECT_EQ(result_of(world, preferred, "t"), ErrorCode::preferred_leader_not_available);
   EXPECT_EQ(result_of(world, unclean, "t"), ErrorCode::none);
-  EXPECT_EQ(world.partition("t").leader, behind);
-  EXPECT_EQ(world.partition("t").isr, ids({behind}));
+  EXPECT_EQ(world.partition("t").leader, lagging);
+  EXPECT_EQ(world.partition("t").isr, ids({lagging}));
 }
 
 }  // namespace

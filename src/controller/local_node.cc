@@ -14,8 +14,8 @@ protocol::BrokerRegistrationRequest broker_registration(const LocalNode& node, i
   request.broker_id = node.node_id;
   request.cluster_id = node.cluster_id;
   request.incarnation_id = node.incarnation_id;
-  for (const metadata::Endpoint& one : node.endpoints)
-    request.listeners.push_back({one.name, one.host, one.port, one.security_protocol, {}});
+  for (const metadata::Endpoint& endpoint : node.endpoints)
+    request.listeners.push_back({endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol, {}});
   for (const metadata::Feature& feature : metadata::supported_features())
     request.features.push_back({std::string(feature.name), feature.supported.min, feature.supported.max, {}});
   request.features.push_back({std::string(metadata::schedules_feature), 0, 1, {}});
@@ -30,15 +30,15 @@ protocol::ControllerRegistrationRequest controller_registration(const LocalNode&
   protocol::ControllerRegistrationRequest request;
   request.controller_id = node.node_id;
   request.incarnation_id = node.incarnation_id;
-  for (const metadata::Endpoint& one : node.endpoints)
-    request.listeners.push_back({one.name, one.host, one.port, one.security_protocol, {}});
+  for (const metadata::Endpoint& endpoint : node.endpoints)
+    request.listeners.push_back({endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol, {}});
   for (const metadata::Feature& feature : metadata::supported_features())
     request.features.push_back({std::string(feature.name), feature.supported.min, feature.supported.max, {}});
   return request;
 }
 
 metadata::MetadataRecords bootstrap_records() {
-  const auto levels = metadata::levels_of_new_cluster({});
+  const auto levels = metadata::bootstrap_feature_levels({});
   MOLDAU_ASSERT(levels.has_value());
   return metadata::bootstrap_records(*levels);
 }

@@ -11,7 +11,7 @@ std::optional<metadata::ApiError> MutationQuota::charge(size_t partitions) {
     throttle_time_ms_ = quotas::throttle_time_ms(wait_ms);
     return metadata::plain_error(protocol::ErrorCode::throttling_quota_exceeded);
   }
-  const int64_t next_ms = bucket_->take(static_cast<double>(partitions), terms_, now_us_);
+  const int64_t next_ms = bucket_->consume(static_cast<double>(partitions), options_, now_us_);
   if (!is_strict_) throttle_time_ms_ = quotas::throttle_time_ms(next_ms);
   return std::nullopt;
 }
@@ -23,7 +23,7 @@ MutationQuota MutationQuotas::of(const Requester* requester, const quotas::Clien
       quotas::find_limit(quotas, quotas::controller_mutation_rate, requester->user, requester->client_id);
   if (!limit) return {};
   const int64_t now_us = now_ms * 1000;
-  return {buckets_.bucket(quotas::controller_mutation_rate, limit->sharers, burst_s_, now_us),
+  return {buckets_.bucket(quotas::controller_mutation_rate, limit->scope, burst_s_, now_us),
           {.rate_per_s = limit->rate, .burst_s = burst_s_},
           now_us,
           is_strict};

@@ -22,8 +22,8 @@ struct Requester {
 class MutationQuota {
  public:
   MutationQuota() = default;  // no limit
-  MutationQuota(std::shared_ptr<quotas::Bucket> bucket, quotas::Terms terms, int64_t now_us, bool is_strict)
-      : bucket_(std::move(bucket)), terms_(terms), now_us_(now_us), is_strict_(is_strict) {}
+  MutationQuota(std::shared_ptr<quotas::Bucket> bucket, quotas::BucketOptions options, int64_t now_us, bool is_strict)
+      : bucket_(std::move(bucket)), options_(options), now_us_(now_us), is_strict_(is_strict) {}
 
   // Charges for created or deleted partitions. In strict mode, returns THROTTLING_QUOTA_EXCEEDED once the quota is
   // exhausted, and the caller must not make the change. Older clients are only throttled afterwards.
@@ -33,7 +33,7 @@ class MutationQuota {
 
  private:
   std::shared_ptr<quotas::Bucket> bucket_;
-  quotas::Terms terms_;
+  quotas::BucketOptions options_;
   int64_t now_us_ = 0;
   bool is_strict_ = false;
   int32_t throttle_time_ms_ = 0;

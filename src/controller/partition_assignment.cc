@@ -56,27 +56,27 @@ std::optional<metadata::Partition> new_partition(const MetadataImage& image, int
 std::optional<ApiError> check_manual_assignment(const MetadataImage& image, const std::vector<int32_t>& replicas,
                                                 std::optional<size_t> replication_factor, bool is_schedule,
                                                 const std::vector<int32_t>& current) {
-  const auto wrong = [](std::string message) {
+  const auto invalid = [](std::string message) {
     return ApiError{ErrorCode::invalid_replica_assignment, std::move(message)};
   };
-  if (replicas.empty()) return wrong("The manual partition assignment includes an empty replica list.");
+  if (replicas.empty()) return invalid("The manual partition assignment includes an empty replica list.");
   std::vector<int32_t> sorted = replicas;
   std::ranges::sort(sorted);
   for (size_t i = 0; i < sorted.size(); ++i) {
     if (image.find_broker(sorted[i]) == nullptr)
-      return wrong(fmt::format("The manual partition assignment includes broker {}, but no such broker is registered.",
-                               sorted[i]));
+      return invalid(fmt::format(
+          "The manual partition assignment includes broker {}, but no such broker is registered.", sorted[i]));
     if (!is_usable(*image.find_broker(sorted[i])) && !contains(current, sorted[i]))
-      return wrong(fmt::format(
+      return invalid(fmt::format(
           "The manual partition assignment includes broker {}, but all its log directories are cordoned.", sorted[i]));
     if (i > 0 && sorted[i] == sorted[i - 1])
-      return wrong(fmt::format("The manual partition assignment includes the broker {} more than once.", sorted[i]));
+      return invalid(fmt::format("The manual partition assignment includes the broker {} more than once.", sorted[i]));
   }
   if (is_schedule)
-    if (const auto obstacle = metadata::obstacle_to_schedule(image, without(replicas, current)))
-      return wrong(*obstacle + " Choose another broker.");
+    if (const auto error = metadata::schedule_placement_error(image, without(replicas, current)))
+      return invalid(*error + " Choose another broker.");
   if (replication_factor && *replication_factor != sorted.size())
-    return wrong(
+    return invalid(
         fmt::format("The manual partition assignment includes a partition with {} replica(s), but this is not "
                     "consistent with previous partitions, which have {} replica(s).",
                     sorted.size(), *replication_factor));
@@ -87,29 +87,29 @@ result<std::vector<metadata::Partition>, ApiError> placed_partitions(const Metad
                                                                      int32_t count, int16_t replication_factor,
                                                                      bool is_schedule,
                                                                      const std::function<uint64_t()>& random) {
-  const auto cannot = [](std::string why) {
-    return fail(ApiError{ErrorCode::invalid_replication_factor, std::move(why)});
+  const auto placement_error = [](std::string reason) {
+    return fail(ApiError{ErrorCode::invalid_replication_factor, std::move(reason)});
   };
   std::vector<UsableBroker> brokers;
   // Fenced and shutting-down brokers are used as a last resort, so that a rolling restart does not block the creation
   // of topics that need every broker.
   for (const auto& [id, broker] : image.brokers)
     if (is_usable(*broker)) brokers.push_back({id, broker->rack, !image.is_active(id)});
-  const size_t unfit = std::erase_if(brokers, [&](const UsableBroker& broker) {
-    return is_schedule && !metadata::serves_schedules(*image.find_broker(broker.id));
+  const size_t unsupported = std::erase_if(brokers, [&](const UsableBroker& broker) {
+    return is_schedule && !metadata::supports_schedules(*image.find_broker(broker.id));
   });
-  if (unfit > 0 && std::cmp_less(brokers.size(), replication_factor))
-    return cannot(
+  if (unsupported > 0 && std::cmp_less(brokers.size(), replication_factor))
+    return placement_error(
         fmt::format("Only {} broker(s) can host a schedule topic; {} run Apache Kafka or an older Moldau version. "
                     "Lower the replication factor, or add Moldau brokers.",
-                    brokers.size(), unfit));
+                    brokers.size(), unsupported));
   auto placed = place_replicas(brokers, count, replication_factor, random);
-  if (!placed) return cannot(placed.error());
+  if (!placed) return placement_error(placed.error());
 
   std::vector<metadata::Partition> partitions;
   for (auto& replicas : *placed) {
     auto partition = new_partition(image, first_index + static_cast<int32_t>(partitions.size()), std::move(replicas));
-    if (!partition) return cannot("All brokers are currently fenced or in controlled shutdown.");
+    if (!partition) return placement_error("All brokers are currently fenced or in controlled shutdown.");
     partitions.push_back(std::move(*partition));
   }
   return partitions;

@@ -28,12 +28,12 @@ struct Target {
 // (KAFKA-19975). If it lowers the replication factor, completing could shrink the ISR, so it waits for all target
 // replicas.
 void complete_reassignment(Target& target) {
-  const Assignment& now = target.assignment;
-  if (now.adding.empty() && now.removing.empty()) return;
-  Brokers replicas = without(now.replicas, now.removing);
-  Brokers isr = without(target.isr, now.removing);
-  const bool lowers_factor = now.adding.size() < now.removing.size();
-  if (isr.empty() || !contains_all(isr, lowers_factor ? replicas : now.adding)) return;
+  const Assignment& current = target.assignment;
+  if (current.adding.empty() && current.removing.empty()) return;
+  Brokers replicas = without(current.replicas, current.removing);
+  Brokers isr = without(target.isr, current.removing);
+  const bool lowers_factor = current.adding.size() < current.removing.size();
+  if (isr.empty() || !contains_all(isr, lowers_factor ? replicas : current.adding)) return;
   target.assignment = {.replicas = std::move(replicas), .adding = {}, .removing = {}};
   target.isr = std::move(isr);
 }
@@ -78,27 +78,27 @@ Target target_of(const Partition& partition, const PartitionEvent& event, const 
 
 void elect(const Partition& partition, const PartitionEvent& event, const PartitionRules& rules, Target& target) {
   const Brokers& replicas = target.assignment.replicas;
-  const auto has_its_log = [&](int32_t broker) {
-    const auto at = static_cast<size_t>(std::ranges::find(replicas, broker) - replicas.begin());
-    return at >= target.directories.size() || rules.has_online_directory(broker, target.directories[at]);
+  const auto is_log_online = [&](int32_t broker) {
+    const auto index = static_cast<size_t>(std::ranges::find(replicas, broker) - replicas.begin());
+    return index >= target.directories.size() || rules.has_online_directory(broker, target.directories[index]);
   };
   const auto may_lead = [&](int32_t broker) {
-    return has_its_log(broker) && broker != event.broker_to_remove && broker != event.broker_shut_down_uncleanly &&
+    return is_log_online(broker) && broker != event.broker_to_remove && broker != event.broker_shut_down_uncleanly &&
            (broker == event.broker_to_add || rules.is_active(broker));
   };
   // Only ISR and ELR members are known to have every committed record. Electing any other replica may lose data.
-  const auto is_clean_choice = [&](int32_t broker) {
+  const auto is_clean_candidate = [&](int32_t broker) {
     return (contains(target.isr, broker) || (target.isr.empty() && contains(target.elr, broker))) && may_lead(broker);
   };
-  if (event.elects_preferred && is_clean_choice(replicas.front())) {
+  if (event.elects_preferred && is_clean_candidate(replicas.front())) {
     target.leader = replicas.front();
     return;
   }
-  if (partition.leader != no_leader && is_clean_choice(partition.leader)) {
+  if (partition.leader != no_leader && is_clean_candidate(partition.leader)) {
     target.leader = partition.leader;
     return;
   }
-  if (const auto found = std::ranges::find_if(replicas, is_clean_choice); found != replicas.end()) {
+  if (const auto found = std::ranges::find_if(replicas, is_clean_candidate); found != replicas.end()) {
     target.leader = *found;
     return;
   }

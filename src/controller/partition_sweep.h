@@ -31,14 +31,14 @@ class PartitionSweep {
     rules_.eligible_leader_replicas = image.feature_level(metadata::eligible_leader_replicas_feature) > 0;
   }
   // Applies one event to every partition of these topics that matches `filter`.
-  void add_changes(const PartitionEvent& event, const BrokerTopics::Topics& topics, const auto& concerns,
+  void add_changes(const PartitionEvent& event, const BrokerTopics::Topics& topics, const auto& filter,
                    metadata::MetadataRecords& records) {
     for (const auto& [id, partitions] : topics) {
       const metadata::Topic* topic = image_.find_topic(id);
       bool has_rules = false;
       for (const metadata::Partition& partition : topic->partitions) {
-        if (!concerns(partition)) continue;
-        if (!std::exchange(has_rules, true)) take_rules_of(*topic);
+        if (!filter(partition)) continue;
+        if (!std::exchange(has_rules, true)) load_topic_rules(*topic);
         if (auto record = partition_change(id, partition, event, rules_)) records.push_back(std::move(*record));
       }
     }
@@ -47,7 +47,7 @@ class PartitionSweep {
   [[nodiscard]] std::optional<metadata::MetadataRecord> change(const metadata::Topic& topic,
                                                                const metadata::Partition& partition,
                                                                const PartitionEvent& event) {
-    take_rules_of(topic);
+    load_topic_rules(topic);
     return partition_change(topic.id, partition, event, rules_);
   }
   // Runs a preferred or an unclean election. With `accepts_lost_log`, which only operators request, a replica whose log
@@ -55,7 +55,7 @@ class PartitionSweep {
   [[nodiscard]] std::optional<metadata::MetadataRecord> election(const metadata::Topic& topic,
                                                                  const metadata::Partition& partition, bool preferred,
                                                                  bool accepts_lost_log = false) {
-    take_rules_of(topic);
+    load_topic_rules(topic);
     if (!preferred) rules_.unclean_leader_election = true;
     auto record = partition_change(topic.id, partition,
                                    {.elects_preferred = preferred, .accepts_lost_log = accepts_lost_log}, rules_);
@@ -65,7 +65,7 @@ class PartitionSweep {
   [[nodiscard]] bool has_elr() const { return rules_.eligible_leader_replicas; }
 
  private:
-  void take_rules_of(const metadata::Topic& topic) {
+  void load_topic_rules(const metadata::Topic& topic) {
     rules_.min_insync_replicas =
         effective_min_insync_replicas(image_, topic.name, options_.default_min_insync_replicas);
     rules_.unclean_leader_election =

@@ -59,18 +59,18 @@ result<PartitionEvent, ApiError> move_to(const MetadataImage& image, const Parti
 
 }  // namespace
 
-Answer<AlterPartitionReassignmentsResponse> Controller::handle(const AlterPartitionReassignmentsRequest& request,
-                                                               const RequestContext&) {
-  Answer<AlterPartitionReassignmentsResponse> answer;
-  if (request.topics.empty()) return answer;
-  answer.response.error_message = std::nullopt;
-  answer.response.allow_replication_factor_change = request.allow_replication_factor_change;
-  const MetadataImage& now = *image();
-  PartitionSweep sweep(now, options_);
+ControllerResult<AlterPartitionReassignmentsResponse> Controller::handle(
+    const AlterPartitionReassignmentsRequest& request, const RequestContext&) {
+  ControllerResult<AlterPartitionReassignmentsResponse> outcome;
+  if (request.topics.empty()) return outcome;
+  outcome.response.error_message = std::nullopt;
+  outcome.response.allow_replication_factor_change = request.allow_replication_factor_change;
+  const MetadataImage& current = *image();
+  PartitionSweep sweep(current, options_);
 
   const auto reassign = [&](const std::string& name, int32_t index,
                             const std::optional<Brokers>& target) -> result<void, ApiError> {
-    const metadata::Topic* topic = now.find_topic(name);
+    const metadata::Topic* topic = current.find_topic(name);
     if (topic == nullptr)
       return fail(
           ApiError{ErrorCode::unknown_topic_or_partition, fmt::format("Unable to find a topic named {}.", name)});
@@ -78,32 +78,32 @@ Answer<AlterPartitionReassignmentsResponse> Controller::handle(const AlterPartit
     if (partition == nullptr)
       return fail(
           ApiError{ErrorCode::unknown_topic_or_partition, fmt::format("Unable to find partition {}:{}.", name, index)});
-    if (answer.records.size() == max_records_per_request)
+    if (outcome.records.size() == max_records_per_request)
       return fail(ApiError{ErrorCode::policy_violation, "Unable to perform excessively large batch operation."});
     const bool may_elect_uncleanly =
-        effective_unclean_leader_election(now, name, options_.default_unclean_leader_election_enable);
-    const bool is_schedule = metadata::is_schedule_topic(now.find_configs(metadata::ResourceType::topic, name));
+        effective_unclean_leader_election(current, name, options_.default_unclean_leader_election_enable);
+    const bool is_schedule = metadata::is_schedule_topic(current.find_configs(metadata::ResourceType::topic, name));
     MOLDAU_TRY(const PartitionEvent event,
-               target ? move_to(now, *partition, *target, request.allow_replication_factor_change, is_schedule)
+               target ? move_to(current, *partition, *target, request.allow_replication_factor_change, is_schedule)
                       : cancellation(name, *partition, may_elect_uncleanly));
-    if (auto record = sweep.change(*topic, *partition, event)) answer.records.push_back(std::move(*record));
+    if (auto record = sweep.change(*topic, *partition, event)) outcome.records.push_back(std::move(*record));
     return {};
   };
 
-  for (const auto& asked_topic : request.topics) {
-    auto& topic_answer = answer.response.responses.emplace_back();
-    topic_answer.name = asked_topic.name;
-    for (const auto& asked : asked_topic.partitions) {
-      auto& result = topic_answer.partitions.emplace_back();
-      result.partition_index = asked.partition_index;
+  for (const auto& topic_request : request.topics) {
+    auto& topic_response = outcome.response.responses.emplace_back();
+    topic_response.name = topic_request.name;
+    for (const auto& partition_request : topic_request.partitions) {
+      auto& result = topic_response.partitions.emplace_back();
+      result.partition_index = partition_request.partition_index;
       result.error_message = std::nullopt;
-      const auto outcome = reassign(asked_topic.name, asked.partition_index, asked.replicas);
-      if (outcome) continue;
-      result.error_code = outcome.error().code;
-      result.error_message = outcome.error().message;
+      const auto status = reassign(topic_request.name, partition_request.partition_index, partition_request.replicas);
+      if (status) continue;
+      result.error_code = status.error().code;
+      result.error_message = status.error().message;
     }
   }
-  return answer;
+  return outcome;
 }
 
 }  // namespace moldau::controller

@@ -31,10 +31,10 @@ class MoveWorld : public World {
     request.broker_epoch = image().find_broker(request.broker_id)->epoch;
     auto& topic = request.topics.emplace_back();
     topic.topic_id = image().find_topic("t")->id;
-    auto& asked = topic.partitions.emplace_back();
-    asked.leader_epoch = partition("t").leader_epoch;
-    asked.partition_epoch = partition("t").partition_epoch;
-    asked.new_isr = isr;
+    auto& partition_request = topic.partitions.emplace_back();
+    partition_request.leader_epoch = partition("t").leader_epoch;
+    partition_request.partition_epoch = partition("t").partition_epoch;
+    partition_request.new_isr = isr;
     return send(request, 2).response.topics.at(0).partitions.at(0).error_code;
   }
 };

@@ -20,35 +20,35 @@ void shuffle(auto& values, const Random& random) {
 class Ring {
  public:
   void add(int32_t broker) { brokers_.push_back(broker); }
-  void begin_anywhere(const Random& random) {
+  void randomize_start(const Random& random) {
     std::ranges::sort(brokers_);
     if (!brokers_.empty()) offset_ = random() % brokers_.size();
   }
   void shuffle_with(const Random& random) { shuffle(brokers_, random); }
-  std::optional<int32_t> next(size_t turn) {
+  std::optional<int32_t> next(size_t round) {
     if (brokers_.empty()) return std::nullopt;
-    if (turn_ != turn) {
-      turn_ = turn;
-      given_ = 0;
+    if (round_ != round) {
+      round_ = round;
+      index_ = 0;
       offset_ = (offset_ + 1) % brokers_.size();
     }
-    if (given_ >= brokers_.size()) return std::nullopt;
-    return brokers_[(given_++ + offset_) % brokers_.size()];
+    if (index_ >= brokers_.size()) return std::nullopt;
+    return brokers_[(index_++ + offset_) % brokers_.size()];
   }
 
  private:
   std::vector<int32_t> brokers_;
-  size_t given_ = 0;
+  size_t index_ = 0;
   size_t offset_ = 0;
-  size_t turn_ = 0;
+  size_t round_ = 0;
 };
 
 struct Rack {
   Ring unfenced;
   Ring fenced;
-  std::optional<int32_t> next(size_t turn) {
-    if (const auto broker = unfenced.next(turn)) return broker;
-    return fenced.next(turn);
+  std::optional<int32_t> next(size_t round) {
+    if (const auto broker = unfenced.next(round)) return broker;
+    return fenced.next(round);
   }
 };
 
@@ -62,41 +62,41 @@ class Racks {
       if (!broker.fenced) ++unfenced_;
     }
     for (auto& [name, rack] : by_name) {
-      rack.fenced.begin_anywhere(random_);
-      rack.unfenced.begin_anywhere(random_);
+      rack.fenced.randomize_start(random_);
+      rack.unfenced.randomize_start(random_);
       racks_.push_back(std::move(rack));
     }
     if (!racks_.empty()) offset_ = random_() % racks_.size();
   }
 
   std::vector<int32_t> place(size_t replication_factor) {
-    if (turn_ == unfenced_ && unfenced_ > 1) {
+    if (round_ == unfenced_ && unfenced_ > 1) {
       shuffle(racks_, random_);
       for (Rack& rack : racks_) {
         rack.fenced.shuffle_with(random_);
         rack.unfenced.shuffle_with(random_);
       }
-      turn_ = 0;
+      round_ = 0;
     }
     if (offset_ == racks_.size()) offset_ = 0;
     std::vector<int32_t> replicas;
-    size_t leaders_rack = offset_;
+    size_t leader_rack = offset_;
     std::optional<int32_t> leader;
-    while (!(leader = racks_[leaders_rack].unfenced.next(turn_))) leaders_rack = (leaders_rack + 1) % racks_.size();
+    while (!(leader = racks_[leader_rack].unfenced.next(round_))) leader_rack = (leader_rack + 1) % racks_.size();
     replicas.push_back(*leader);
 
     // Take the other replicas rack by rack, skipping the leader's rack on the first pass.
     size_t rack = offset_;
-    bool passed_leaders_rack = false;
+    bool skipped_leader_rack = false;
     while (replicas.size() < replication_factor) {
-      if (rack == leaders_rack && !passed_leaders_rack) {
-        passed_leaders_rack = true;
-      } else if (const auto broker = racks_[rack].next(turn_)) {
+      if (rack == leader_rack && !skipped_leader_rack) {
+        skipped_leader_rack = true;
+      } else if (const auto broker = racks_[rack].next(round_)) {
         replicas.push_back(*broker);
       }
       rack = (rack + 1) % racks_.size();
     }
-    ++turn_;
+    ++round_;
     ++offset_;
     return replicas;
   }
@@ -105,7 +105,7 @@ class Racks {
   const Random& random_;
   std::vector<Rack> racks_;
   size_t unfenced_ = 0;
-  size_t turn_ = 0;
+  size_t round_ = 0;
   size_t offset_ = 0;
 };
 

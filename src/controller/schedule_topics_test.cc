@@ -15,15 +15,16 @@ class ScheduleTopics : public ::testing::Test {
   using Settings = std::map<std::string, std::optional<std::string>>;  // null deletes
   static constexpr const char* target = "moldau.schedule.target";
   static constexpr const char* delay = "moldau.schedule.delay.ms";
-  static constexpr const char* mark = "max.compaction.lag.ms";
+  static constexpr const char* marker = "max.compaction.lag.ms";
 
   ScheduleTopics() { world.create("t", 2); }
 
   static ApiError error_of(const auto& result) { return {result.error_code, result.error_message.value_or("")}; }
   static void expect_ok(const ApiError& error) { EXPECT_TRUE(error.is_none()) << error.message; }
-  static void expect_refused(const ApiError& error, const char* words, ErrorCode code = ErrorCode::invalid_config) {
-    EXPECT_EQ(error.code, code) << words;
-    EXPECT_THAT(error.message, ::testing::HasSubstr(words));
+  static void expect_rejected(const ApiError& error, const char* substring,
+                              ErrorCode code = ErrorCode::invalid_config) {
+    EXPECT_EQ(error.code, code) << substring;
+    EXPECT_THAT(error.message, ::testing::HasSubstr(substring));
   }
 
   static protocol::CreateTopicsRequest creation(const std::string& name, const Settings& settings,
@@ -69,7 +70,7 @@ class ScheduleTopics : public ::testing::Test {
     request.topics[0].partitions.emplace_back().replicas = replicas;
     return error_of(world.send(request).response.responses.at(0).partitions.at(0));
   }
-  void hand_to_kafka(int32_t id) {
+  void replace_with_kafka(int32_t id) {
     metadata::Broker broker = *world.image().find_broker(id);
     broker.features.erase(std::string(metadata::schedules_feature));
     world.append({metadata::broker_record(broker, world.image().metadata_version())});
@@ -80,7 +81,7 @@ class ScheduleTopics : public ::testing::Test {
   metadata::ConfigMap described_read_only(const std::string& name) {
     protocol::DescribeConfigsRequest request;
     request.resources.push_back({static_cast<int8_t>(metadata::ResourceType::topic), name, std::nullopt, {}});
-    const auto response = metadata::describe_configs(request, world.options_now().config, world.image());
+    const auto response = metadata::describe_configs(request, world.make_options().config, world.image());
     metadata::ConfigMap found;
     for (const auto& config : response.results.at(0).configs)
       if (config.read_only) found[config.name] = config.value.value_or("");
@@ -89,7 +90,7 @@ class ScheduleTopics : public ::testing::Test {
   static metadata::ConfigMap with_implied(metadata::ConfigMap settings) {
     settings.insert({{"cleanup.policy", "delete"},
                      {"message.timestamp.type", "LogAppendTime"},
-                     {mark, "9223372036854775806"},
+                     {marker, "9223372036854775806"},
                      {"retention.ms", "-1"},
                      {"retention.bytes", "-1"}});
     return settings;
@@ -113,24 +114,24 @@ TEST_F(ScheduleTopics, all_apis_reject_invalid_configs) {
       {{{target, "t"}, {"moldau.durable.acks", "true"}}, "durable"},
       {{{delay, "5"}}, "only for schedule topics"},
   };
-  for (const auto& [settings, words] : cases) expect_refused(create("s", settings, 2), words);
+  for (const auto& [settings, substring] : cases) expect_rejected(create("s", settings, 2), substring);
   expect_ok(create("s", {}, 2));
-  for (const auto& [settings, words] : cases) {
-    expect_refused(alter("s", settings), words);
-    expect_refused(replace("s", settings), words);
+  for (const auto& [settings, substring] : cases) {
+    expect_rejected(alter("s", settings), substring);
+    expect_rejected(replace("s", settings), substring);
   }
   EXPECT_TRUE(stored("s").empty());
-  expect_refused(create("__consumer_offsets", {{target, "t"}}), "cannot be a schedule topic");
+  expect_rejected(create("__consumer_offsets", {{target, "t"}}), "cannot be a schedule topic");
 }
 
 TEST_F(ScheduleTopics, form_chains_but_no_cycles) {
   for (const char* name : {"a", "b"}) world.create(name, 2);
-  expect_refused(alter_all({{"a", Settings{{target, " b"}}}, {"b", Settings{{target, "a"}}}}), "cycle");
+  expect_rejected(alter_all({{"a", Settings{{target, " b"}}}, {"b", Settings{{target, "a"}}}}), "cycle");
   expect_ok(alter("b", {{target, "t"}}));
-  expect_refused(alter("t", {{target, "a"}}), "cycle");
+  expect_rejected(alter("t", {{target, "a"}}), "cycle");
   world.create("0");
   for (int i = 1; i <= 100; ++i) expect_ok(create(std::to_string(i), {{target, std::to_string(i - 1)}}));
-  expect_refused(create("101", {{target, "100"}}), "chain");
+  expect_rejected(create("101", {{target, "100"}}), "chain");
 }
 
 TEST_F(ScheduleTopics, are_created_and_grow_together_with_their_targets) {
@@ -138,7 +139,7 @@ TEST_F(ScheduleTopics, are_created_and_grow_together_with_their_targets) {
   request.topics.push_back(creation("new", {}).topics[0]);
   world.send(request);
   EXPECT_EQ(stored("s"), with_implied({{target, "new"}}));
-  expect_refused(grow({"s"}, 2), "Add partitions", ErrorCode::invalid_partitions);
+  expect_rejected(grow({"s"}, 2), "Add partitions", ErrorCode::invalid_partitions);
   expect_ok(grow({"s", "new"}, 2));
   EXPECT_EQ(world.image().find_topic("s")->partitions.size(), 2U);
 }
@@ -146,7 +147,7 @@ TEST_F(ScheduleTopics, are_created_and_grow_together_with_their_targets) {
 TEST_F(ScheduleTopics, durable_acks_require_a_durable_target) {
   const Settings durable{{"moldau.durable.acks", "true"}};
   expect_ok(create("s", {{target, "t"}}));
-  expect_refused(alter("s", durable), "durable");
+  expect_rejected(alter("s", durable), "durable");
   expect_ok(alter("t", durable));
   expect_ok(alter("s", durable));
 }
@@ -158,14 +159,14 @@ TEST_F(ScheduleTopics, outlive_their_targets) {
   expect_ok(error_of(world.send(request).response.responses.at(0)));
   expect_ok(alter("s", {{delay, "5"}}));
   expect_ok(replace("s", {{target, "t"}}));
-  expect_refused(create("t", {{target, "s"}}), "cycle");
+  expect_rejected(create("t", {{target, "s"}}), "cycle");
 }
 
 TEST_F(ScheduleTopics, keep_the_implied_settings) {
-  expect_ok(create("s", {{"retention.ms", "7"}, {mark, "8"}}));
+  expect_ok(create("s", {{"retention.ms", "7"}, {marker, "8"}}));
   expect_ok(alter("s", {{target, "t"}, {delay, "5"}}));
   EXPECT_EQ(stored("s"), with_implied({{target, "t"}, {delay, "5"}, {"retention.ms", "7"}}));
-  expect_ok(alter("s", {{"retention.ms", std::nullopt}, {mark, std::nullopt}, {"cleanup.policy", std::nullopt}}));
+  expect_ok(alter("s", {{"retention.ms", std::nullopt}, {marker, std::nullopt}, {"cleanup.policy", std::nullopt}}));
   EXPECT_EQ(stored("s"), with_implied({{target, "t"}, {delay, "5"}}));
   expect_ok(replace("s", {{"retention.bytes", "9"}}));
   EXPECT_EQ(stored("s"), with_implied({{target, "t"}, {delay, "5"}, {"retention.bytes", "9"}}));
@@ -176,15 +177,15 @@ TEST_F(ScheduleTopics, stay_paused_until_the_marker_config_is_removed) {
   expect_ok(alter("s", {{target, std::nullopt}}));
   expect_ok(replace("s", {}));
   EXPECT_EQ(stored("s"), with_implied({{delay, "5"}}));
-  expect_refused(alter("s", {{"message.timestamp.type", "CreateTime"}}), "LogAppendTime");
-  expect_ok(alter("s", {{mark, std::nullopt}, {delay, std::nullopt}}));
+  expect_rejected(alter("s", {{"message.timestamp.type", "CreateTime"}}), "LogAppendTime");
+  expect_ok(alter("s", {{marker, std::nullopt}, {delay, std::nullopt}}));
   EXPECT_FALSE(metadata::is_schedule_topic(stored("s")));
 }
 
 TEST_F(ScheduleTopics, are_not_placed_on_kafka_brokers) {
-  hand_to_kafka(3);
+  replace_with_kafka(3);
   expect_ok(create("wide", {}, 9, 3));
-  expect_refused(create("s", {{target, "wide"}}, 4, 3), "Only 2 broker(s)", ErrorCode::invalid_replication_factor);
+  expect_rejected(create("s", {{target, "wide"}}, 4, 3), "Only 2 broker(s)", ErrorCode::invalid_replication_factor);
   expect_ok(create("s", {{target, "wide"}}, 4, 2));
   expect_ok(grow({"s"}, 8));
   for (size_t i = 0; i < 8; ++i) EXPECT_FALSE(world.partition("s", i).has_replica(3));
@@ -193,14 +194,14 @@ TEST_F(ScheduleTopics, are_not_placed_on_kafka_brokers) {
   manual.topics[0].assignments.emplace_back().broker_ids = {1, 3};
   for (const ApiError& error :
        {error_of(world.send(manual).response.topics.at(0)), grow({"s"}, 9, {1, 3}), reassign("s", {1, 3})})
-    expect_refused(error, "broker 3", ErrorCode::invalid_replica_assignment);
+    expect_rejected(error, "broker 3", ErrorCode::invalid_replica_assignment);
   expect_ok(create("everywhere", {}, 1, 3));
-  expect_refused(alter("everywhere", {{target, "t"}}), "broker 3");
+  expect_rejected(alter("everywhere", {{target, "t"}}), "broker 3");
 }
 
 TEST_F(ScheduleTopics, can_be_managed_after_kafka_has_taken_over_a_replica) {
   expect_ok(create("s", {{target, "t"}}, 1, 3));
-  hand_to_kafka(3);
+  replace_with_kafka(3);
   expect_ok(alter("s", {{target, std::nullopt}}));
   expect_ok(alter("s", {{target, "t"}}));
   expect_ok(reassign("s", {1, 2, 3}));
@@ -217,8 +218,8 @@ TEST_F(ScheduleTopics, moldau_configs_are_described_as_read_only) {
 
 TEST_F(ScheduleTopics, retired_configs_are_rejected_reported_and_removable) {
   const std::string key = "moldau.delivery.delay.ms";
-  expect_refused(create("s", {{key, "5"}}), "--deliver-to");
-  expect_refused(alter("t", {{"moldau.delivery.priorities", "5"}}), "--deliver-to");
+  expect_rejected(create("s", {{key, "5"}}), "--deliver-to");
+  expect_rejected(alter("t", {{"moldau.delivery.priorities", "5"}}), "--deliver-to");
   for (int i = 0; i < 23; ++i) {
     protocol::ConfigRecord record;
     record.resource_type = static_cast<int8_t>(metadata::ResourceType::topic);

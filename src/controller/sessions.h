@@ -15,7 +15,7 @@ namespace moldau::controller {
 class Sessions {
  public:
   // `local_broker` is the broker in this process. Once it has registered, its session never expires.
-  Sessions(int32_t own_broker, int64_t timeout_ms) : own_broker_(own_broker), timeout_ms_(timeout_ms) {}
+  Sessions(int32_t local_broker, int64_t timeout_ms) : local_broker_(local_broker), timeout_ms_(timeout_ms) {}
 
   // Starts a full session for a broker that a previous controller unfenced.
   void begin(int32_t broker, int64_t now_ms);
@@ -24,35 +24,35 @@ class Sessions {
   void heartbeat(int32_t broker, int64_t now_ms, Offset applied);
 
   // The broker closed its connection. Until its next heartbeat, another incarnation may register with its id.
-  void lose(int32_t broker);
+  void mark_disconnected(int32_t broker);
   // The broker's process is gone.
-  void end(int32_t broker);
+  void expire(int32_t broker);
 
-  [[nodiscard]] bool has_ended(int32_t broker, int64_t now_ms) const;
+  [[nodiscard]] bool has_expired(int32_t broker, int64_t now_ms) const;
   // Whether a live session prevents another incarnation from registering with this id. The local broker's previous
   // incarnation is known to be dead, so there is no need to wait for its session.
-  [[nodiscard]] bool is_taken(int32_t broker, int64_t now_ms) const;
+  [[nodiscard]] bool is_id_in_use(int32_t broker, int64_t now_ms) const;
   // Call before has_expired(), several times per session timeout. A long gap between calls means that this process
   // stalled and could not receive heartbeats. All sessions are then reset, so that healthy brokers are not fenced.
-  void note_check(int64_t now_ms);
+  void detect_stall(int64_t now_ms);
 
   // The metadata offset that the broker has applied; no_offset before its first heartbeat.
   [[nodiscard]] Offset applied(int32_t broker) const;
   // For a broker in controlled shutdown: the last offset of the records that moved leadership away from it.
-  void resign(int32_t broker, Offset last_offset) { sessions_[broker].resigned_at = last_offset; }
-  [[nodiscard]] std::optional<Offset> resigned_at(int32_t broker) const;
+  void set_shutdown_offset(int32_t broker, Offset last_offset) { sessions_[broker].shutdown_offset = last_offset; }
+  [[nodiscard]] std::optional<Offset> shutdown_offset(int32_t broker) const;
 
  private:
   struct Session {
     int64_t last_contact_ms = 0;
     Offset applied = no_offset;
-    std::optional<Offset> resigned_at;
-    bool is_endless = false;
-    bool is_lost = false;
-    bool is_over = false;
+    std::optional<Offset> shutdown_offset;
+    bool never_expires = false;
+    bool is_disconnected = false;
+    bool is_expired = false;
   };
 
-  int32_t own_broker_;
+  int32_t local_broker_;
   int64_t timeout_ms_;
   std::map<int32_t, Session> sessions_;
   std::optional<int64_t> last_check_ms_;

@@ -26,7 +26,7 @@ TEST(CreateTopics, writes_configs_before_partitions_and_assigns_the_brokers_dire
   EXPECT_EQ(topic.topic_id, world.image().find_topic("t")->id);
   ASSERT_TRUE(topic.configs);
   EXPECT_GT(topic.configs->size(), 20U);
-  EXPECT_TRUE(std::ranges::is_sorted(*topic.configs, {}, [](const auto& one) { return one.name; }));
+  EXPECT_TRUE(std::ranges::is_sorted(*topic.configs, {}, [](const auto& entry) { return entry.name; }));
   EXPECT_EQ(world.names_from(before),
             (std::vector<std::string_view>{"TopicRecord", "ConfigRecord", "ConfigRecord", "ClearElrRecord",
                                            "PartitionRecord", "PartitionRecord"}));
@@ -104,7 +104,7 @@ TEST(DeleteTopics, deletes_by_name_or_id_and_rejects_invalid_requests) {
   request.topics.push_back({"nope", {}, {}});
   const auto responses = world.send(request, 6).response.responses;
   std::multiset<std::pair<std::string, ErrorCode>> codes;
-  for (const auto& one : responses) codes.emplace(one.name.value_or("-"), one.error_code);
+  for (const auto& entry : responses) codes.emplace(entry.name.value_or("-"), entry.error_code);
   EXPECT_EQ(codes, (std::multiset<std::pair<std::string, ErrorCode>>{{"a", ErrorCode::none},
                                                                      {"b", ErrorCode::none},
                                                                      {"c", ErrorCode::invalid_request},
@@ -120,7 +120,7 @@ TEST(DeleteTopics, deletes_by_name_or_id_and_rejects_invalid_requests) {
 TEST(DeleteTopics, is_rejected_when_disabled) {
   World world;
   world.create("a");
-  ControllerOptions options = world.options_now();
+  ControllerOptions options = world.make_options();
   options.delete_topic_enable = false;
   Controller controller(options, world.controller().image());
   protocol::DeleteTopicsRequest request;
@@ -140,7 +140,7 @@ TEST(CreatePartitions, appends_partitions_and_rejects_a_count_that_is_not_larger
     protocol::CreatePartitionsRequest::CreatePartitionsTopic topic{name, count, std::nullopt, {}};
     if (assignments) {
       topic.assignments.emplace();
-      for (auto& one : *assignments) topic.assignments->push_back({one, {}});
+      for (auto& entry : *assignments) topic.assignments->push_back({entry, {}});
     }
     request.topics.push_back(topic);
     return world.send(request).response.results.at(0).error_code;
@@ -163,15 +163,15 @@ TEST(Placement, spreads_leaders_evenly_and_uses_each_broker_once_per_partition) 
   for (int32_t id = 0; id < 6; ++id) brokers.push_back({id, fmt::format("rack{}", id % 3), false});
   const auto placed = place_replicas(brokers, 60, 3, [&] { return random(); });
   ASSERT_TRUE(placed);
-  std::map<int32_t, int> leads;
+  std::map<int32_t, int> leader_counts;
   for (const auto& replicas : *placed) {
-    ++leads[replicas.front()];
+    ++leader_counts[replicas.front()];
     EXPECT_EQ(std::set<int32_t>(replicas.begin(), replicas.end()).size(), 3U);
     std::set<int32_t> racks;
     for (const int32_t broker : replicas) racks.insert(broker % 3);
     EXPECT_EQ(racks.size(), 3U) << "one replica per rack";
   }
-  for (const auto& [broker, times] : leads) EXPECT_NEAR(times, 10, 4) << broker;
+  for (const auto& [broker, times] : leader_counts) EXPECT_NEAR(times, 10, 4) << broker;
 }
 
 TEST(Placement, a_fenced_broker_never_leads) {

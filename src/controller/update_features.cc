@@ -28,26 +28,27 @@ UpgradeType upgrade_type_of(const UpdateFeaturesRequest::FeatureUpdateKey& updat
   return static_cast<UpgradeType>(update.upgrade_type);
 }
 
-std::optional<std::string> reason_against(std::string_view who, int16_t level,
-                                          const protocol::VersionRange* supported) {
+std::optional<std::string> check_version_range(std::string_view node, int16_t level,
+                                               const protocol::VersionRange* supported) {
   if (supported == nullptr || (supported->max == 0 && level != 0))
-    return fmt::format("{} does not support this feature.", who);
+    return fmt::format("{} does not support this feature.", node);
   if (!supported->contains(level))
-    return fmt::format("{} only supports versions {}-{}", who, supported->min, supported->max);
+    return fmt::format("{} only supports versions {}-{}", node, supported->min, supported->max);
   return std::nullopt;
 }
 
 std::optional<std::string> reason_not_supported(const MetadataImage& image, const std::string& feature, int16_t level,
                                                 int32_t node_id) {
   const metadata::Feature* known = metadata::find_feature(feature);
-  if (auto reason = reason_against(fmt::format("Local controller {}", node_id), level,
-                                   known == nullptr ? nullptr : &known->supported))
+  if (auto reason = check_version_range(fmt::format("Local controller {}", node_id), level,
+                                        known == nullptr ? nullptr : &known->supported))
     return reason;
   const auto check = [&](std::string_view kind, int32_t id, const auto& features) {
     const auto found = features.find(feature);
     // A node that does not list a feature has it disabled.
     if (found == features.end() && level == 0) return std::optional<std::string>();
-    return reason_against(fmt::format("{} {}", kind, id), level, found == features.end() ? nullptr : &found->second);
+    return check_version_range(fmt::format("{} {}", kind, id), level,
+                               found == features.end() ? nullptr : &found->second);
   };
   for (const auto& [id, broker] : image.brokers)
     if (auto reason = check("Broker", id, broker->features)) return reason;
@@ -73,9 +74,9 @@ struct Update {
 
 std::optional<ApiError> check_update(const MetadataImage& image, const Update& update, const FeatureLevels& proposed,
                                      int32_t node_id) {
-  const auto invalid = [&](std::string_view why) {
+  const auto invalid = [&](std::string_view detail) {
     return ApiError{ErrorCode::invalid_update_version,
-                    fmt::format("Invalid update version {} for feature {}. {}", update.level, update.feature, why)};
+                    fmt::format("Invalid update version {} for feature {}. {}", update.level, update.feature, detail)};
   };
   if (update.type == UpgradeType::unknown) return invalid("The controller does not support the given upgrade type.");
   if (update.level < 0) return invalid("A feature version cannot be less than 0.");
@@ -94,14 +95,15 @@ std::optional<ApiError> check_update(const MetadataImage& image, const Update& u
   }
 
   if (update.feature == metadata::metadata_version_feature && does_metadata_change_between(current, update.level)) {
-    const auto refused = [&](std::string_view why) {
+    const auto downgrade_error = [&](std::string_view detail) {
       return ApiError{
           ErrorCode::invalid_update_version,
-          fmt::format("Unsupported metadata.version downgrade from {} to {}. {}", current, update.level, why)};
+          fmt::format("Unsupported metadata.version downgrade from {} to {}. {}", current, update.level, detail)};
     };
     return update.type == UpgradeType::unsafe_downgrade
-               ? refused("Unsafe metadata downgrade is not supported in this version.")
-               : refused("Refusing to perform the requested downgrade because it might delete metadata information.");
+               ? downgrade_error("Unsafe metadata downgrade is not supported in this version.")
+               : downgrade_error(
+                     "Refusing to perform the requested downgrade because it might delete metadata information.");
   }
   if (const auto unmet = metadata::unmet_dependency(update.feature, update.level, proposed)) return invalid(*unmet);
   return std::nullopt;
@@ -109,58 +111,57 @@ std::optional<ApiError> check_update(const MetadataImage& image, const Update& u
 
 std::optional<ApiError> check_kraft_upgrade(const Update& update, const RequestContext& context) {
   const bool is_upgrade = update.feature == metadata::kraft_version_feature && update.level > 0;
-  if (!is_upgrade || !context.obstacle_to_kraft_upgrade || MOLDAU_MUTANT("lost-voter-blamed-on-disk"))
-    return std::nullopt;
-  return ApiError{ErrorCode::invalid_update_version, *context.obstacle_to_kraft_upgrade};
+  if (!is_upgrade || !context.kraft_upgrade_error || MOLDAU_MUTANT("lost-voter-blamed-on-disk")) return std::nullopt;
+  return ApiError{ErrorCode::invalid_update_version, *context.kraft_upgrade_error};
 }
 
 }  // namespace
 
-Answer<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeaturesRequest& request,
-                                                            const RequestContext& context) {
-  Answer<protocol::UpdateFeaturesResponse> answer;
-  const MetadataImage& now = *image();
-  answer.response.error_message = std::nullopt;
+ControllerResult<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeaturesRequest& request,
+                                                                      const RequestContext& context) {
+  ControllerResult<protocol::UpdateFeaturesResponse> outcome;
+  const MetadataImage& current = *image();
+  outcome.response.error_message = std::nullopt;
 
   std::vector<Update> updates;
   std::map<std::string_view, size_t> last_index;  // as in Kafka, only a feature's last update counts
-  FeatureLevels proposed = now.features;
-  for (const auto& one : request.feature_updates) {
-    last_index[one.feature] = updates.size();
-    updates.push_back({one.feature, one.max_version_level, upgrade_type_of(one, context.version)});
+  FeatureLevels proposed = current.features;
+  for (const auto& entry : request.feature_updates) {
+    last_index[entry.feature] = updates.size();
+    updates.push_back({entry.feature, entry.max_version_level, upgrade_type_of(entry, context.version)});
     // An unknown feature fails the request below, and no other feature depends on it.
-    if (one.feature == metadata::kraft_version_feature || metadata::find_feature(one.feature) == nullptr) continue;
-    if (one.max_version_level > 0) {
-      proposed.insert_or_assign(one.feature, one.max_version_level);
+    if (entry.feature == metadata::kraft_version_feature || metadata::find_feature(entry.feature) == nullptr) continue;
+    if (entry.max_version_level > 0) {
+      proposed.insert_or_assign(entry.feature, entry.max_version_level);
     } else {
-      proposed.erase(one.feature);
+      proposed.erase(entry.feature);
     }
   }
 
   for (const Update& update : updates) {
-    if (context.version <= 1) answer.response.results.push_back({update.feature, ErrorCode::none, std::nullopt, {}});
+    if (context.version <= 1) outcome.response.results.push_back({update.feature, ErrorCode::none, std::nullopt, {}});
     if (&update != &updates[last_index.at(update.feature)]) continue;
-    std::optional<ApiError> error = check_update(now, update, proposed, options_.node_id);
+    std::optional<ApiError> error = check_update(current, update, proposed, options_.node_id);
     if (!error) error = check_kraft_upgrade(update, context);
     if (error) {
-      answer.records.clear();
-      answer.response.error_code = error->code;
-      answer.response.error_message =
+      outcome.records.clear();
+      outcome.response.error_code = error->code;
+      outcome.response.error_message =
           "The update failed for all features since the following feature had an error: " + error->message;
-      answer.response.results.clear();
-      return answer;
+      outcome.response.results.clear();
+      return outcome;
     }
-    if (update.level == now.feature_level(update.feature)) continue;
+    if (update.level == current.feature_level(update.feature)) continue;
     protocol::FeatureLevelRecord record;
     record.name = update.feature;
     record.feature_level = update.level;
-    answer.records.push_back({std::move(record), 0});
+    outcome.records.push_back({std::move(record), 0});
     const bool sets_elr = update.feature == metadata::eligible_leader_replicas_feature && update.level > 0;
-    if (sets_elr && !now.find_configs(metadata::ResourceType::broker, "").contains("min.insync.replicas"))
-      answer.records.push_back(cluster_min_insync_record(options_.default_min_insync_replicas));
+    if (sets_elr && !current.find_configs(metadata::ResourceType::broker, "").contains("min.insync.replicas"))
+      outcome.records.push_back(cluster_min_insync_record(options_.default_min_insync_replicas));
   }
-  if (request.validate_only) answer.records.clear();
-  return answer;
+  if (request.validate_only) outcome.records.clear();
+  return outcome;
 }
 
 }  // namespace moldau::controller

@@ -26,7 +26,7 @@ inline Uuid id_of(int64_t number) { return {number * 7919, number + 1000}; }
 class World {
  public:
   explicit World(int32_t brokers = 1, int32_t controller_id = 1) : controller_id_(controller_id) {
-    ControllerOptions options = options_now();
+    ControllerOptions options = make_options();
     controller_.emplace(options, std::make_shared<const MetadataImage>());
     controller_->set_kraft_version(1);
     append(controller_->activate(bootstrap_records(), now_ms));
@@ -36,11 +36,11 @@ class World {
     }
   }
 
-  ControllerOptions options_now() {
+  ControllerOptions make_options() {
     ControllerOptions options;
     options.node_id = controller_id_;
     options.cluster_id = "c";
-    options.config.fixed = &fixed_;
+    options.config.static_config = &fixed_;
     options.random_uuid = [this] { return id_of(++uuids_); };
     options.random = [this] { return random_(); };
     return options;
@@ -48,9 +48,9 @@ class World {
 
   template <class Request>
   auto send(const Request& request, int16_t version = 100) {
-    auto answer = controller_->handle(request, {version, now_ms, end()});
-    append(answer.records);
-    return answer;
+    auto outcome = controller_->handle(request, {version, now_ms, end()});
+    append(outcome.records);
+    return outcome;
   }
   void append(const MetadataRecords& records) {
     if (records.empty()) return;
@@ -60,7 +60,7 @@ class World {
   }
   // Starts a new controller on the same log.
   void restart() {
-    controller_.emplace(options_now(), std::make_shared<const MetadataImage>());
+    controller_.emplace(make_options(), std::make_shared<const MetadataImage>());
     controller_->set_kraft_version(1);
     const auto published = controller_->replay(log, Offset(0), LeaderEpoch(1), 0);
     ASSERT_TRUE(published) << published.error();
@@ -74,9 +74,9 @@ class World {
     node.incarnation_id = id_of(++uuids_);
     node.endpoints = {{"PLAINTEXT", "h", 9092, 0}};
     node.log_dirs = log_dirs.empty() ? std::vector{id_of(-id)} : std::move(log_dirs);
-    const auto answer = send(broker_registration(node, previous_epoch));
-    EXPECT_EQ(answer.response.error_code, protocol::ErrorCode::none);
-    return answer.response.broker_epoch;
+    const auto outcome = send(broker_registration(node, previous_epoch));
+    EXPECT_EQ(outcome.response.error_code, protocol::ErrorCode::none);
+    return outcome.response.broker_epoch;
   }
   protocol::BrokerHeartbeatResponse heartbeat(int32_t id, bool want_fence, bool want_shut_down = false) {
     protocol::BrokerHeartbeatRequest request;
@@ -90,30 +90,30 @@ class World {
   }
   void unfence(int32_t id) { EXPECT_FALSE(heartbeat(id, false).is_fenced); }
   // Sends a caught-up heartbeat from every active broker.
-  void heartbeats_of_all() {
-    const metadata::MetadataImagePtr now = controller_->image();
-    for (const auto& [id, broker] : now->brokers)
-      if (now->is_active(id)) heartbeat(id, false);
+  void heartbeat_all() {
+    const metadata::MetadataImagePtr current = controller_->image();
+    for (const auto& [id, broker] : current->brokers)
+      if (current->is_active(id)) heartbeat(id, false);
   }
   // Performs a controlled shutdown.
   void shut_down(int32_t id) {
     int heartbeats = 1;
     while (!heartbeat(id, false, true).should_shut_down && heartbeats < 5) {
       ++heartbeats;
-      heartbeats_of_all();
+      heartbeat_all();
     }
     EXPECT_LE(heartbeats, 2);
   }
   // Advances time and returns the brokers fenced during that period.
-  std::vector<int32_t> pass_ms(int64_t duration_ms) {
+  std::vector<int32_t> advance_ms(int64_t duration_ms) {
     std::vector<int32_t> fenced;
     for (const int64_t end_ms = now_ms + duration_ms; now_ms < end_ms;) {
       now_ms = std::min(now_ms + 1000, end_ms);
       while (true) {
-        const auto answer = controller_->fence_a_silent_broker(now_ms);
-        append(answer.records);
-        if (!answer.response) break;
-        fenced.push_back(*answer.response);
+        const auto outcome = controller_->fence_one_expired_broker(now_ms);
+        append(outcome.records);
+        if (!outcome.response) break;
+        fenced.push_back(*outcome.response);
       }
     }
     return fenced;

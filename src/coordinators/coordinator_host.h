@@ -38,18 +38,18 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
 
   // `factory` creates a fresh state machine for each load attempt.
   CoordinatorHost(runtime::Environment& environment, replicas::Partition& partition, int64_t commit_timeout_ms,
-                  Encode encode, std::function<Machine()> make, Perform perform = nullptr)
+                  Encode encode, std::function<Machine()> factory, Perform perform = nullptr)
       : environment_(environment),
         partition_(partition),
         encode_(encode),
-        make_(std::move(make)),
+        factory_(std::move(factory)),
         perform_(std::move(perform)),
-        machine_(make_()),
+        machine_(factory_()),
         appends_(partition, *this, commit_timeout_ms),
         started_ms_(partition.log().expiry_now_ms()),
         started_us_(runtime::Shard::current().now_us()) {}
   ~CoordinatorHost() {
-    MOLDAU_ASSERT(waiting_.empty());
+    MOLDAU_ASSERT(pending_.empty());
     if (timer_ != runtime::no_timer) runtime::Shard::current().cancel(timer_);
   }
 
@@ -59,7 +59,7 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   [[nodiscard]] runtime::task<void> stop();
 
   // Passes a request to the state machine and waits for the response, which may take as long as a rebalance.
-  [[nodiscard]] runtime::task<Response> ask(Call call, Request request);
+  [[nodiscard]] runtime::task<Response> submit(Call call, Request request);
   // Passes an event to the state machine, deferring it until loading completes.
   void handle(Event event);
 
@@ -69,15 +69,15 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
  private:
   struct Waiter {
     std::optional<Response> response;
-    runtime::Signal answered;
+    runtime::Signal completed;
   };
 
-  void committed(EpochAppends::Id id) override { take(machine_.on_committed(id, now_ms())); }
-  void failed(EpochAppends::Id id, protocol::ErrorCode error) override {
-    take(machine_.on_append_failed(id, error, now_ms()));
+  void on_committed(EpochAppends::Id id) override { process_output(machine_.on_committed(id, now_ms())); }
+  void on_failed(EpochAppends::Id id, protocol::ErrorCode error) override {
+    process_output(machine_.on_append_failed(id, error, now_ms()));
   }
-  void timed_out(EpochAppends::Id id) override { take(machine_.on_commit_timed_out(id, now_ms())); }
-  void deposed() override { unload(); }
+  void on_timed_out(EpochAppends::Id id) override { process_output(machine_.on_commit_timed_out(id, now_ms())); }
+  void on_deposed() override { unload(); }
 
   void replay(ByteView key, std::optional<ByteView> value, int64_t producer_id) override {
     machine_.replay(key, value, producer_id);
@@ -95,26 +95,26 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   [[nodiscard]] runtime::task<void> load();
   void finish_loading(const ReplayedLog& replayed);
   void unload();
-  void take(Output output);
+  void process_output(Output output);
   void arm_timer();
   void on_timer();
 
   runtime::Environment& environment_;
   replicas::Partition& partition_;
   const Encode encode_;
-  const std::function<Machine()> make_;
+  const std::function<Machine()> factory_;
   const Perform perform_;
   Machine machine_;
   EpochAppends appends_;
   int64_t started_ms_;
   int64_t started_us_;
   uint64_t next_token_ = 1;
-  std::unordered_map<uint64_t, Waiter*> waiting_;
+  std::unordered_map<uint64_t, Waiter*> pending_;
   std::optional<EpochAppends::Id> loaded_uncommitted_;
-  std::vector<Event> after_loading_;
+  std::vector<Event> deferred_events_;
   bool is_loaded_ = false;
-  bool is_over_ = false;
-  runtime::Signal over_;
+  bool is_unloaded_ = false;
+  runtime::Signal unloaded_;
   runtime::TimerId timer_ = runtime::no_timer;
   int64_t timer_deadline_ms_ = 0;
   bool was_late_ = false;
@@ -123,23 +123,23 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
 
 template <class Machine>
 runtime::task<void> CoordinatorHost<Machine>::load() {
-  constexpr int64_t longest_backoff_ms = 60'000;
+  constexpr int64_t max_backoff_ms = 60'000;
   runtime::Shard& shard = runtime::Shard::current();
-  for (int64_t backoff_ms = 100; !is_over_; backoff_ms = std::min(backoff_ms * 2, longest_backoff_ms)) {
-    const int64_t from_us = shard.now_us();
-    const auto replayed = co_await replay_log(partition_, *this, is_over_);
-    if (is_over_) co_return;
+  for (int64_t backoff_ms = 100; !is_unloaded_; backoff_ms = std::min(backoff_ms * 2, max_backoff_ms)) {
+    const int64_t load_start_us = shard.now_us();
+    const auto replayed = co_await replay_log(partition_, *this, is_unloaded_);
+    if (is_unloaded_) co_return;
     if (replayed) {
       if (replayed->records > 0)
         log_info("loaded {} records from {}-{} in {} ms", replayed->records, partition_.topic(), partition_.index(),
-                 (shard.now_us() - from_us) / 1000);
+                 (shard.now_us() - load_start_us) / 1000);
       co_return finish_loading(*replayed);
     }
     log_error("cannot load {}-{}: {}. Retrying in {} ms", partition_.topic(), partition_.index(),
               replayed.error().message, backoff_ms);
-    machine_ = make_();
+    machine_ = factory_();
     loaded_uncommitted_.reset();
-    (void)co_await over_.wait_until(shard.now_us() + backoff_ms * 1000);
+    (void)co_await unloaded_.wait_until(shard.now_us() + backoff_ms * 1000);
   }
 }
 
@@ -147,34 +147,34 @@ template <class Machine>
 void CoordinatorHost<Machine>::finish_loading(const ReplayedLog& replayed) {
   is_loaded_ = true;
   if (loaded_uncommitted_) appends_.expect_commit(*loaded_uncommitted_, replayed.end);
-  take(machine_.finish_loading(now_ms()));
-  for (const Event& event : std::exchange(after_loading_, {})) take(event(machine_, now_ms()));
+  process_output(machine_.finish_loading(now_ms()));
+  for (const Event& event : std::exchange(deferred_events_, {})) process_output(event(machine_, now_ms()));
 }
 
 template <class Machine>
-runtime::task<typename Machine::Response> CoordinatorHost<Machine>::ask(Call call, Request request) {
+runtime::task<typename Machine::Response> CoordinatorHost<Machine>::submit(Call call, Request request) {
   (void)appends_.is_current();  // unloads a deposed coordinator, which then rejects the request
   call.token = next_token_++;
   Waiter waiter;
-  waiting_.emplace(call.token, &waiter);
-  take(machine_.step(call, request, now_ms()));
-  while (!waiter.response) co_await waiter.answered.wait();
+  pending_.emplace(call.token, &waiter);
+  process_output(machine_.step(call, request, now_ms()));
+  while (!waiter.response) co_await waiter.completed.wait();
   co_return std::move(*waiter.response);
 }
 
 template <class Machine>
 void CoordinatorHost<Machine>::handle(Event event) {
   if (is_loaded_)
-    take(event(machine_, now_ms()));
+    process_output(event(machine_, now_ms()));
   else
-    after_loading_.push_back(std::move(event));
+    deferred_events_.push_back(std::move(event));
 }
 
 template <class Machine>
 void CoordinatorHost<Machine>::unload() {
-  is_over_ = true;
-  over_.notify_all();
-  take(machine_.unload());
+  is_unloaded_ = true;
+  unloaded_.notify_all();
+  process_output(machine_.unload());
 }
 
 template <class Machine>
@@ -185,13 +185,13 @@ runtime::task<void> CoordinatorHost<Machine>::stop() {
 }
 
 template <class Machine>
-void CoordinatorHost<Machine>::take(Output output) {
+void CoordinatorHost<Machine>::process_output(Output output) {
   for (auto& reply : output.replies) {
-    const auto waiter = waiting_.find(reply.token);
-    MOLDAU_ASSERT_MSG(waiter != waiting_.end(), "the coordinator responded to a request twice");
+    const auto waiter = pending_.find(reply.token);
+    MOLDAU_ASSERT_MSG(waiter != pending_.end(), "the coordinator responded to a request twice");
     waiter->second->response = std::move(reply.response);
-    waiter->second->answered.notify_all();
-    waiting_.erase(waiter);
+    waiter->second->completed.notify_all();
+    pending_.erase(waiter);
   }
   // Use the wall clock, not now_ms(): the log checks timestamps against it (message.timestamp.after.max.ms), and it may
   // have been set back since the host was created.
@@ -205,7 +205,7 @@ void CoordinatorHost<Machine>::take(Output output) {
 template <class Machine>
 void CoordinatorHost<Machine>::arm_timer() {
   runtime::Shard& shard = runtime::Shard::current();
-  const std::optional<int64_t> deadline_ms = is_over_ ? std::nullopt : machine_.next_deadline();
+  const std::optional<int64_t> deadline_ms = is_unloaded_ ? std::nullopt : machine_.next_deadline();
   if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;  // its tick re-arms it
   if (timer_ != runtime::no_timer) shard.cancel(std::exchange(timer_, runtime::no_timer));
   if (!deadline_ms) return;
@@ -216,18 +216,18 @@ void CoordinatorHost<Machine>::arm_timer() {
 
 template <class Machine>
 void CoordinatorHost<Machine>::on_timer() {
-  constexpr int64_t late_ms = 500;
+  constexpr int64_t stall_threshold_ms = 500;
   timer_ = runtime::no_timer;
   // If the process stalled, heartbeats may still be unread in the sockets. Allow time to process them before expiring
   // sessions.
-  const bool is_late = now_ms() - timer_deadline_ms_ > late_ms;
+  const bool is_late = now_ms() - timer_deadline_ms_ > stall_threshold_ms;
   if (is_late && !std::exchange(was_late_, true)) {
     runtime::Shard& shard = runtime::Shard::current();
-    timer_ = shard.call_at(shard.now_us() + late_ms * 1000, [this] { on_timer(); });
+    timer_ = shard.call_at(shard.now_us() + stall_threshold_ms * 1000, [this] { on_timer(); });
     return;
   }
   was_late_ = false;
-  take(machine_.tick(now_ms()));
+  process_output(machine_.tick(now_ms()));
 }
 
 }  // namespace moldau::coordinators

@@ -21,7 +21,7 @@ using runtime::task;
 using server::TestBroker;
 using ::testing::ElementsAre;
 
-struct Seen {
+struct EchoStats {
   int machines = 0;                  // one per load attempt
   std::vector<std::string> records;  // replayed keys; uncommitted keys end in "?"
   int committed = 0;                 // appends
@@ -37,7 +37,7 @@ class Echo {
   using Response = std::string;
   struct Append {
     uint64_t id = 0;
-    std::string word;
+    std::string key;
   };
   struct Reply {
     uint64_t token = 0;
@@ -48,87 +48,87 @@ class Echo {
     std::vector<Reply> replies;
   };
 
-  explicit Echo(Seen& seen) : seen_(&seen) {
-    ++seen.machines;
-    seen.records.clear();
+  explicit Echo(EchoStats& stats) : stats_(&stats) {
+    ++stats.machines;
+    stats.records.clear();
   }
 
   void replay(ByteView key, std::optional<ByteView>, int64_t) {
-    seen_->records.push_back(std::string(as_text(key)) + (last_ > 0 ? "?" : ""));
+    stats_->records.push_back(std::string(as_text(key)) + (last_ > 0 ? "?" : ""));
   }
   void replay_transaction_marker(int64_t, bool) {}
   uint64_t begin_uncommitted() { return ++last_; }
   Output finish_loading(int64_t) {
-    refusal_.clear();
+    rejection_.clear();
     return {};
   }
   Output unload() {
-    refusal_ = "not coordinator";
-    return answer_from(0, refusal_);
+    rejection_ = "not coordinator";
+    return respond_from(0, rejection_);
   }
   Output step(const Call& call, const Request& request, int64_t) {
-    if (!refusal_.empty()) return {.replies = {{call.token, refusal_}}};
+    if (!rejection_.empty()) return {.replies = {{call.token, rejection_}}};
     Output output;
-    for (const std::string& word : request) output.appends.push_back({++last_, word});
-    waiting_[last_] = call.token;
+    for (const std::string& key : request) output.appends.push_back({++last_, key});
+    pending_[last_] = call.token;
     return output;
   }
   Output on_committed(uint64_t id, int64_t) {
-    ++seen_->committed;
-    const auto waiting = waiting_.extract(id);
-    if (waiting.empty()) return {};
-    return {.replies = {{waiting.mapped(), "committed"}}};
+    ++stats_->committed;
+    const auto pending = pending_.extract(id);
+    if (pending.empty()) return {};
+    return {.replies = {{pending.mapped(), "committed"}}};
   }
-  Output on_append_failed(uint64_t first, ErrorCode, int64_t) { return answer_from(first, "failed"); }
+  Output on_append_failed(uint64_t first, ErrorCode, int64_t) { return respond_from(first, "failed"); }
   Output on_commit_timed_out(uint64_t id, int64_t) {
-    const auto waiting = waiting_.extract(id);
-    if (waiting.empty()) return {};
-    return {.replies = {{waiting.mapped(), "timed out"}}};
+    const auto pending = pending_.extract(id);
+    if (pending.empty()) return {};
+    return {.replies = {{pending.mapped(), "timed out"}}};
   }
   [[nodiscard]] std::optional<int64_t> next_deadline() const { return std::nullopt; }
   Output tick(int64_t) { return {}; }
 
  private:
-  Output answer_from(uint64_t first, const std::string& response) {
+  Output respond_from(uint64_t first, const std::string& response) {
     Output output;
-    for (auto at = waiting_.lower_bound(first); at != waiting_.end(); at = waiting_.erase(at))
+    for (auto at = pending_.lower_bound(first); at != pending_.end(); at = pending_.erase(at))
       output.replies.push_back({at->second, response});
     return output;
   }
 
-  Seen* seen_;
-  std::string refusal_ = "loading";
+  EchoStats* stats_;
+  std::string rejection_ = "loading";
   uint64_t last_ = 0;
-  std::map<uint64_t, uint64_t> waiting_;  // append id to request token
+  std::map<uint64_t, uint64_t> pending_;  // append id to request token
 };
 
 using EchoHost = CoordinatorHost<Echo>;
 
-Bytes batch_of(const std::string& word) {
+Bytes batch_of(const std::string& key) {
   protocol::BatchBuilder builder(protocol::BatchOptions{});
-  builder.append(1'750'000'000'000, as_bytes(word), std::nullopt);
+  builder.append(1'750'000'000'000, as_bytes(key), std::nullopt);
   return builder.finish();
 }
 EpochAppends::Batch encode(const Echo::Append& append, int64_t) {
-  return {append.id, append.word == "unencodable" ? Bytes() : batch_of(append.word), {}};
+  return {append.id, append.key == "unencodable" ? Bytes() : batch_of(append.key), {}};
 }
 
 struct HostWorld {
   runtime::Environment& environment;
   Partition& partition;
-  metadata::Partition described;
-  Seen seen{};
+  metadata::Partition state;
+  EchoStats stats{};
   std::unique_ptr<EchoHost> host{};
-  std::vector<std::string> answers{};
+  std::vector<std::string> responses{};
   runtime::Scope clients{};
 
   void start() {
-    host = std::make_unique<EchoHost>(environment, partition, 1000, encode, [this] { return Echo(seen); });
+    host = std::make_unique<EchoHost>(environment, partition, 1000, encode, [this] { return Echo(stats); });
     host->start();
   }
-  void ask(std::vector<std::string> words) { clients.spawn(ask_host(*this, std::move(words))); }
-  static task<void> ask_host(HostWorld& world, std::vector<std::string> words) {
-    world.answers.push_back(co_await world.host->ask({}, std::move(words)));
+  void send(std::vector<std::string> keys) { clients.spawn(send_to_host(*this, std::move(keys))); }
+  static task<void> send_to_host(HostWorld& world, std::vector<std::string> keys) {
+    world.responses.push_back(co_await world.host->submit({}, std::move(keys)));
   }
   task<void> stop() {
     co_await host->stop();
@@ -136,81 +136,81 @@ struct HostWorld {
     host.reset();
   }
   void begin_leader_epoch() {
-    ++described.leader_epoch;
-    ++described.partition_epoch;
-    EXPECT_EQ(partition.take_state(described), Partition::Change::became_leader);
+    ++state.leader_epoch;
+    ++state.partition_epoch;
+    EXPECT_EQ(partition.apply_state(state), Partition::RoleChange::became_leader);
   }
   // Stalls the high watermark by requiring a second in-sync replica that does not exist.
-  void hold() {
-    described.replicas = {1, 2};
-    ++described.partition_epoch;
+  void stall_commits() {
+    state.replicas = {1, 2};
+    ++state.partition_epoch;
     partition.set_min_insync_replicas(2);
-    EXPECT_EQ(partition.take_state(described), Partition::Change::none);
+    EXPECT_EQ(partition.apply_state(state), Partition::RoleChange::none);
   }
-  void release() {
+  void resume_commits() {
     partition.set_min_insync_replicas(1);
     partition.check_isr();
   }
   [[nodiscard]] int64_t end() const { return partition.log().log_end_offset().value(); }
 };
 
-using Story = task<void> (*)(HostWorld&);
+using HostScenario = task<void> (*)(HostWorld&);
 
-task<void> tell(TestBroker& broker, Story story) {
+task<void> run_host_scenario(TestBroker& broker, HostScenario scenario) {
   protocol::CreateTopicsRequest request;
   auto& topic = request.topics.emplace_back();
   topic.name = "t";
   topic.num_partitions = topic.replication_factor = 1;
   topic.configs = {{"max.message.bytes", "400000"}};
-  EXPECT_EQ((co_await broker.ask<protocol::CreateTopicsResponse>(request)).topics.at(0).error_code, ErrorCode::none);
+  EXPECT_EQ((co_await broker.send<protocol::CreateTopicsResponse>(request)).topics.at(0).error_code, ErrorCode::none);
   replicas::Replicas& replicas = broker.broker().replicas;
-  const metadata::Topic* made = replicas.first_shard().image->find_topic("t");
-  HostWorld world{replicas.environment, *replicas.first_shard().find(made->id, 0), *made->find(0)};
-  co_await story(world);
+  const metadata::Topic* created_topic = replicas.first_shard().image->find_topic("t");
+  HostWorld world{replicas.environment, *replicas.first_shard().find(created_topic->id, 0), *created_topic->find(0)};
+  co_await scenario(world);
   if (world.host) co_await world.stop();
 }
 
-void with_partition(Story story) {
-  server::with_broker([story](TestBroker& broker) { return tell(broker, story); }, 1);
+void with_partition(HostScenario scenario) {
+  server::with_broker([scenario](TestBroker& broker) { return run_host_scenario(broker, scenario); }, 1);
 }
 
 TEST(CoordinatorHost, pipelines_uncommitted_appends) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
-    world.hold();
-    world.ask({"a"});
-    world.ask({"b", "c"});
+    world.stall_commits();
+    world.send({"a"});
+    world.send({"b", "c"});
     while (world.end() < 3) co_await runtime::sleep_ms(1);
-    EXPECT_EQ(world.seen.committed, 0);
-    EXPECT_TRUE(world.answers.empty());
-    world.release();
+    EXPECT_EQ(world.stats.committed, 0);
+    EXPECT_TRUE(world.responses.empty());
+    world.resume_commits();
     co_await world.clients.join();
-    EXPECT_THAT(world.answers, ElementsAre("committed", "committed"));
-    EXPECT_EQ(world.seen.committed, 3);
+    EXPECT_THAT(world.responses, ElementsAre("committed", "committed"));
+    EXPECT_EQ(world.stats.committed, 3);
   });
 }
 
 TEST(CoordinatorHost, reports_commit_timeouts) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
-    world.hold();
-    world.ask({"a"});
+    world.stall_commits();
+    world.send({"a"});
     co_await world.clients.join();
-    EXPECT_THAT(world.answers, ElementsAre("timed out"));
-    world.release();
-    while (world.seen.committed < 1) co_await runtime::sleep_ms(1);
+    EXPECT_THAT(world.responses, ElementsAre("timed out"));
+    world.resume_commits();
+    while (world.stats.committed < 1) co_await runtime::sleep_ms(1);
   });
 }
 
 TEST(CoordinatorHost, failed_append_fails_all_later_appends) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
-    world.ask({"a", std::string(500'000, 'x'), "b"});
+    world.send({"a", std::string(500'000, 'x'), "b"});
     co_await world.clients.join();
-    EXPECT_THAT(world.answers, ElementsAre("failed"));
-    world.ask({"c"});
+    EXPECT_THAT(world.responses, ElementsAre("failed"));
+    world.send({"c"});
     co_await world.clients.join();
-    EXPECT_EQ(world.answers.back(), "committed");
+    EXPECT_EQ(world.responses.back(), "committed");
     EXPECT_EQ(world.end(), 2) << "\"b\" depends on a record that is not in the log";
   });
 }
@@ -218,11 +218,11 @@ TEST(CoordinatorHost, failed_append_fails_all_later_appends) {
 TEST(CoordinatorHost, an_append_that_cannot_be_encoded_fails) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
-    world.ask({"unencodable"});
+    world.send({"unencodable"});
     co_await world.clients.join();
-    world.ask({"a"});
+    world.send({"a"});
     co_await world.clients.join();
-    EXPECT_THAT(world.answers, ElementsAre("failed", "committed"));
+    EXPECT_THAT(world.responses, ElementsAre("failed", "committed"));
     EXPECT_EQ(world.end(), 1);
   });
 }
@@ -230,13 +230,13 @@ TEST(CoordinatorHost, an_append_that_cannot_be_encoded_fails) {
 TEST(CoordinatorHost, unloads_when_its_leader_epoch_ends) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
-    world.hold();
-    world.ask({"a"});
+    world.stall_commits();
+    world.send({"a"});
     while (world.end() < 1) co_await runtime::sleep_ms(1);
     world.begin_leader_epoch();
-    world.ask({"b"});
+    world.send({"b"});
     co_await world.clients.join();
-    EXPECT_THAT(world.answers, ElementsAre("not coordinator", "not coordinator"));
+    EXPECT_THAT(world.responses, ElementsAre("not coordinator", "not coordinator"));
     EXPECT_EQ(world.end(), 1);
   });
 }
@@ -245,15 +245,15 @@ TEST(CoordinatorHost, distinguishes_uncommitted_records_during_load) {
   with_partition([](HostWorld& world) -> task<void> {
     const LeaderEpoch epoch(world.partition.leader_epoch());
     Bytes first = batch_of("first"), second = batch_of("second");
-    EXPECT_TRUE(co_await world.partition.append_own(first, epoch));
-    world.hold();
-    EXPECT_TRUE(co_await world.partition.append_own(second, epoch));
+    EXPECT_TRUE(co_await world.partition.append_internal(first, epoch));
+    world.stall_commits();
+    EXPECT_TRUE(co_await world.partition.append_internal(second, epoch));
     world.start();
-    while (world.seen.records.size() < 2) co_await runtime::sleep_ms(1);
-    EXPECT_THAT(world.seen.records, ElementsAre("first", "second?"));
-    EXPECT_EQ(world.seen.committed, 0);
-    world.release();
-    while (world.seen.committed < 1) co_await runtime::sleep_ms(1);
+    while (world.stats.records.size() < 2) co_await runtime::sleep_ms(1);
+    EXPECT_THAT(world.stats.records, ElementsAre("first", "second?"));
+    EXPECT_EQ(world.stats.committed, 0);
+    world.resume_commits();
+    while (world.stats.committed < 1) co_await runtime::sleep_ms(1);
   });
 }
 
@@ -264,33 +264,33 @@ TEST(CoordinatorHost, retries_a_failed_load) {
     Offset end{0};
     for (int i = 0; i < 8; ++i) {
       Bytes large = batch_of(std::string(300'000, 'x'));
-      end = *co_await world.partition.append_own(large, epoch);
+      end = *co_await world.partition.append_internal(large, epoch);
     }
     Bytes last = batch_of("last");
-    EXPECT_TRUE(co_await world.partition.append_own(last, epoch));
+    EXPECT_TRUE(co_await world.partition.append_internal(last, epoch));
     EXPECT_EQ(co_await world.partition.wait_committed(end, epoch), ErrorCode::none);
     world.start();
     EXPECT_TRUE(co_await world.partition.delete_records_before(end));
-    world.ask({"early"});
+    world.send({"early"});
     co_await world.clients.join();
-    EXPECT_THAT(world.answers, ElementsAre("loading"));
-    while (world.seen.machines < 2 || world.seen.records.empty()) co_await runtime::sleep_ms(1);
-    EXPECT_THAT(world.seen.records, ElementsAre("last"));
-    world.ask({"late"});
+    EXPECT_THAT(world.responses, ElementsAre("loading"));
+    while (world.stats.machines < 2 || world.stats.records.empty()) co_await runtime::sleep_ms(1);
+    EXPECT_THAT(world.stats.records, ElementsAre("last"));
+    world.send({"late"});
     co_await world.clients.join();
-    EXPECT_EQ(world.answers.back(), "committed");
+    EXPECT_EQ(world.responses.back(), "committed");
   });
 }
 
 TEST(CoordinatorHost, can_be_stopped_while_loading) {
   with_partition([](HostWorld& world) -> task<void> {
     Bytes large = batch_of(std::string(300'000, 'x'));
-    EXPECT_TRUE(co_await world.partition.append_own(large, LeaderEpoch(world.partition.leader_epoch())));
-    dynamic_cast<runtime::simulated::SimulatedEnvironment&>(world.environment).node().disk_faults.later = 1;
+    EXPECT_TRUE(co_await world.partition.append_internal(large, LeaderEpoch(world.partition.leader_epoch())));
+    dynamic_cast<runtime::simulated::SimulatedEnvironment&>(world.environment).node().disk_faults.deferred = 1;
     world.start();
-    EXPECT_TRUE(world.seen.records.empty());
+    EXPECT_TRUE(world.stats.records.empty());
     co_await world.stop();
-    EXPECT_TRUE(world.seen.records.empty());
+    EXPECT_TRUE(world.stats.records.empty());
   });
 }
 
@@ -304,9 +304,9 @@ TEST(CoordinatorHost, loads_past_legacy_messages) {
       EXPECT_TRUE(co_await world.partition.log().append_as_follower(old, epoch));
     }
     Bytes last = batch_of("last");
-    EXPECT_TRUE(co_await world.partition.append_own(last, epoch));
+    EXPECT_TRUE(co_await world.partition.append_internal(last, epoch));
     world.start();
-    while (world.seen.records.empty()) co_await runtime::sleep_ms(1);
+    while (world.stats.records.empty()) co_await runtime::sleep_ms(1);
   });
 }
 

@@ -24,7 +24,7 @@ class CoordinatorHosts {
   using Call = typename Machine::Call;
   using Request = typename Machine::Request;
   using Response = typename Machine::Response;
-  using Answer = result<Response, protocol::ErrorCode>;
+  using Result = result<Response, protocol::ErrorCode>;
   using ByPartition = std::unordered_map<int32_t, std::unique_ptr<Host>>;
 
   CoordinatorHosts(replicas::Replicas& replicas, std::string_view topic)
@@ -35,57 +35,57 @@ class CoordinatorHosts {
   // --- on the partition's owning shard ---
   void start(std::unique_ptr<Host> host) {
     Host& started = *host;
-    const bool is_new = here().emplace(started.partition().index(), std::move(host)).second;
+    const bool is_new = local_hosts().emplace(started.partition().index(), std::move(host)).second;
     MOLDAU_ASSERT_MSG(is_new, "the coordinator of the previous leader epoch was not stopped");
     started.start();
   }
   [[nodiscard]] runtime::task<void> stop(int32_t partition) {
-    if (auto host = here().extract(partition); !host.empty()) co_await host.mapped()->stop();
+    if (auto host = local_hosts().extract(partition); !host.empty()) co_await host.mapped()->stop();
   }
   // Null if this node does not lead the partition, or has not opened its log yet.
   [[nodiscard]] Host* find(int32_t partition) const {
-    const auto host = here().find(partition);
-    return host == here().end() ? nullptr : host->second.get();
+    const auto host = local_hosts().find(partition);
+    return host == local_hosts().end() ? nullptr : host->second.get();
   }
   // The error for a partition without a local coordinator. The metadata, and thus FindCoordinator, names the new leader
   // before its log is open; clients must then retry here rather than rediscover the coordinator.
-  [[nodiscard]] protocol::ErrorCode reason_for_absence(int32_t partition) const {
+  [[nodiscard]] protocol::ErrorCode no_coordinator_error(int32_t partition) const {
     const metadata::Topic* topic = replicas_.shards.of(runtime::Shard::current()).image->find_topic(topic_);
-    const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(partition);
-    return described != nullptr && described->leader == replicas_.config.node_id.value()
+    const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(partition);
+    return state != nullptr && state->leader == replicas_.config.node_id.value()
                ? protocol::ErrorCode::coordinator_load_in_progress
                : protocol::ErrorCode::not_coordinator;
   }
   // Fails with NOT_COORDINATOR if this node is not, or may no longer be, the partition leader.
-  [[nodiscard]] runtime::task<Answer> ask_here(int32_t partition, Call call, Request request) const {
+  [[nodiscard]] runtime::task<Result> submit_local(int32_t partition, Call call, Request request) const {
     Host* host = find(partition);
-    if (host == nullptr) co_return fail(reason_for_absence(partition));
+    if (host == nullptr) co_return fail(no_coordinator_error(partition));
     if (!host->partition().may_serve_as_leader()) co_return fail(protocol::ErrorCode::not_coordinator);
-    co_return co_await host->ask(std::move(call), std::move(request));
+    co_return co_await host->submit(std::move(call), std::move(request));
   }
 
   // --- on any shard ---
   // Calls `work()`, which returns a task<Result>, on the partition's owning shard.
   template <class Work>
-  [[nodiscard]] runtime::task<Answer> at_home(const metadata::MetadataImage& image, int32_t partition,
-                                              Work work) const {
+  [[nodiscard]] runtime::task<Result> on_owning_shard(const metadata::MetadataImage& image, int32_t partition,
+                                                      Work work) const {
     if (partition < 0) co_return fail(protocol::ErrorCode::not_coordinator);
-    runtime::Shard& home = replicas_.home_of(image.find_topic(topic_)->id, partition).shard;
-    co_return co_await runtime::call_on(home, std::move(work));
+    runtime::Shard& owner = replicas_.shard_of(image.find_topic(topic_)->id, partition).shard;
+    co_return co_await runtime::call_on(owner, std::move(work));
   }
   // Submits a request to the coordinator of a group or transactional id.
-  [[nodiscard]] runtime::task<Answer> ask(std::string_view id, Call call, Request request) const {
+  [[nodiscard]] runtime::task<Result> submit(std::string_view id, Call call, Request request) const {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
     const int32_t partition = coordinator_partition_of(*image, topic_, id);
-    co_return co_await at_home(*image, partition,
-                               [&] { return ask_here(partition, std::move(call), std::move(request)); });
+    co_return co_await on_owning_shard(*image, partition,
+                                       [&] { return submit_local(partition, std::move(call), std::move(request)); });
   }
   // Pages through a listing from each local coordinator, in partition order. `on_page` runs on the calling shard and
   // returns the request for that coordinator's next page, null after its last page, or an error that aborts the
   // listing.
   using NextPage = result<std::optional<Request>, protocol::ErrorCode>;
-  using TakePage = std::function<runtime::task<NextPage>(Response)>;
-  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Request first, TakePage take) const {
+  using PageHandler = std::function<runtime::task<NextPage>(Response)>;
+  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Request first, PageHandler on_page) const {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
     const metadata::Topic* const topic = image->find_topic(topic_);
     if (topic == nullptr) co_return protocol::ErrorCode::none;
@@ -93,9 +93,10 @@ class CoordinatorHosts {
       if (partition.leader != replicas_.config.node_id.value()) continue;
       for (NextPage next = first; *next;) {
         if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
-        Answer page = co_await at_home(*image, partition.index, [&] { return ask_here(partition.index, {}, **next); });
+        Result page = co_await on_owning_shard(*image, partition.index,
+                                               [&] { return submit_local(partition.index, {}, **next); });
         if (!page) break;
-        next = co_await take(*std::move(page));
+        next = co_await on_page(*std::move(page));
         if (!next) co_return next.error();
       }
     }
@@ -107,7 +108,7 @@ class CoordinatorHosts {
   [[nodiscard]] const ByPartition& of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
-  [[nodiscard]] ByPartition& here() const { return hosts_.of(runtime::Shard::current()); }
+  [[nodiscard]] ByPartition& local_hosts() const { return hosts_.of(runtime::Shard::current()); }
   static runtime::task<void> stop_each(ByPartition& hosts) {
     const auto stopping = std::exchange(hosts, {});
     for (const auto& [partition, host] : stopping) co_await host->stop();

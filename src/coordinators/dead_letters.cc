@@ -18,8 +18,8 @@ using runtime::task;
 
 namespace {
 
-constexpr uint64_t read_bytes = 1 << 20;
-constexpr size_t batch_bytes = 512 << 10;
+constexpr uint64_t max_source_read_bytes = 1 << 20;
+constexpr size_t max_dead_letter_batch_bytes = 512 << 10;
 constexpr int32_t produce_timeout_ms = 10'000;
 
 struct Destination {
@@ -37,13 +37,13 @@ const metadata::EffectiveConfig& effective_config(const replicas::Replicas& repl
 
 // Resolves the group's dead-letter partition, or returns a configuration error. Kafka drops the records in all these
 // error cases.
-result<Destination, std::string> destination(const replicas::Replicas& replicas, const std::string& group,
-                                             int32_t source) {
+result<Destination, std::string> resolve_destination(const replicas::Replicas& replicas, const std::string& group,
+                                                     int32_t source) {
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
   const auto setting = [&](const std::string& name) { return metadata::group_setting(*image, group, name, ""); };
   const std::string topic = setting("errors.deadletterqueue.topic.name");
   const std::string prefix =
-      metadata::node_text(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
+      metadata::node_string(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
   if (!topic.starts_with(prefix) || topic.starts_with("__"))
     return fail(
         fmt::format("errors.deadletterqueue.topic.name={}: the name must begin with '{}' "
@@ -72,7 +72,7 @@ std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, c
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
   const std::string topic = metadata::group_setting(*image, group, "errors.deadletterqueue.topic.name", "");
   const std::string prefix =
-      metadata::node_text(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
+      metadata::node_string(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
   const bool may_create =
       metadata::node_boolean(effective_config(replicas), "errors.deadletterqueue.auto.create.topics.enable");
   if (!may_create || !topic.starts_with(prefix) || topic.starts_with("__") || image->find_topic(topic) != nullptr)
@@ -80,40 +80,40 @@ std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, c
   return topic;
 }
 
-task<ErrorCode> produce(const replicas::Replicas& replicas, PeerConnections& peers, const Destination& to,
+task<ErrorCode> produce(const replicas::Replicas& replicas, PeerConnections& peers, const Destination& target,
                         Bytes batch) {
-  if (to.leader == replicas.config.node_id.value()) {
-    replicas::ReplicaShard& home = replicas.home_of(to.topic_id, to.partition);
-    co_return co_await runtime::call_on(home.shard, [&]() -> task<ErrorCode> {
-      replicas::Partition* const partition = home.find(to.topic_id, to.partition);
+  if (target.leader == replicas.config.node_id.value()) {
+    replicas::ReplicaShard& owner = replicas.shard_of(target.topic_id, target.partition);
+    co_return co_await runtime::call_on(owner.shard, [&]() -> task<ErrorCode> {
+      replicas::Partition* const partition = owner.find(target.topic_id, target.partition);
       if (partition == nullptr || !partition->is_leader()) co_return ErrorCode::not_leader_or_follower;
       const auto held = partition->shared_from_this();
       const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{produce_timeout_ms} * 1000;
-      const replicas::AppendAnswer answer =
+      const replicas::AppendResult appended =
           co_await held->append(batch, {.produce_version = 12, .deadline_us = deadline_us});
-      co_return answer.error;
+      co_return appended.error;
     });
   }
   protocol::ProduceRequest request;
   request.acks = -1;
   request.timeout_ms = produce_timeout_ms;
   auto& topic = request.topic_data.emplace_back();
-  topic.name = to.topic;
-  topic.topic_id = to.topic_id;
+  topic.name = target.topic;
+  topic.topic_id = target.topic_id;
   auto& partition = topic.partition_data.emplace_back();
-  partition.index = to.partition;
+  partition.index = target.partition;
   partition.records = protocol::Records(batch);
   const auto response =
-      co_await peers.ask<protocol::ProduceResponse>(to.leader, std::move(request), produce_timeout_ms);
+      co_await peers.send<protocol::ProduceResponse>(target.leader, std::move(request), produce_timeout_ms);
   if (!response || response->responses.size() != 1 || response->responses.front().partition_responses.size() != 1)
     co_return ErrorCode::network_exception;
   const ErrorCode error = response->responses.front().partition_responses.front().error_code;
-  peers.note_result(to.leader, error);
+  peers.record_result(target.leader, error);
   co_return error;
 }
 
-protocol::HeadersBuilder letter_headers(const std::string& group, const replicas::Partition& source,
-                                        const share::StateBatch& records, bool was_rejected, int64_t offset) {
+protocol::HeadersBuilder dead_letter_headers(const std::string& group, const replicas::Partition& source,
+                                             const share::StateBatch& records, bool was_rejected, int64_t offset) {
   protocol::HeadersBuilder headers;
   const auto add = [&headers](std::string_view key, std::string_view value) { headers.add({key, as_bytes(value)}); };
   add("__dlq.errors.topic", source.topic());
@@ -131,19 +131,20 @@ protocol::HeadersBuilder letter_headers(const std::string& group, const replicas
 // Builds about `max_bytes` of dead letters for the records in `bytes`, starting at `next_offset`, and advances
 // `next_offset` past the last. They are stamped with `now_ms`, because with an old record's timestamp, retention could
 // delete them immediately.
-result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const Destination& to,
-                                                         const std::string& group, const replicas::Partition& source,
-                                                         const share::StateBatch& records, bool was_rejected,
-                                                         size_t max_bytes, int32_t max_record_bytes, int64_t now_ms,
-                                                         int64_t& at) {
-  protocol::BatchBuilder letters(protocol::BatchOptions{.codec = to.codec});
+result<protocol::BatchBuilder, std::string> build_dead_letters(ByteView bytes, const Destination& target,
+                                                               const std::string& group,
+                                                               const replicas::Partition& source,
+                                                               const share::StateBatch& records, bool was_rejected,
+                                                               size_t max_bytes, int32_t max_record_bytes,
+                                                               int64_t now_ms, int64_t& next_offset) {
+  protocol::BatchBuilder builder(protocol::BatchOptions{.codec = target.codec});
   protocol::BatchCursor cursor(bytes);
-  while (at <= records.last_offset) {
+  while (next_offset <= records.last_offset) {
     const auto batch = cursor.next();
     if (!batch || !*batch) break;
-    const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+    const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);
     const auto unreadable = [&header](const protocol::BatchError& error) {
-      return fail(fmt::format("cannot read the batch at offset {}: {}", header.base_offset, error.what));
+      return fail(fmt::format("cannot read the batch at offset {}: {}", header.base_offset, error.message));
     };
     result<Bytes, protocol::BatchError> converted = Bytes();
     if (header.magic < 2)
@@ -151,37 +152,38 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
     if (!converted) return unreadable(converted.error());
     const ByteView content = header.magic < 2 ? ByteView(*converted) : (*batch)->bytes;
     // Unless records are copied, only their offsets are needed, so the record size does not matter.
-    protocol::RecordIterator whole(content, protocol::decompressed_max_bytes, max_record_bytes);
-    protocol::RecordPlaces places(content);
+    protocol::RecordIterator full_records(content, protocol::decompressed_max_bytes, max_record_bytes);
+    protocol::RecordTimestampIterator record_offsets(content);
     const auto next = [&]() -> result<std::optional<protocol::Record>, protocol::BatchError> {
-      if (to.copies_records) {
-        MOLDAU_TRY(const protocol::Record* record, whole.next());
+      if (target.copies_records) {
+        MOLDAU_TRY(const protocol::Record* record, full_records.next());
         return record == nullptr ? std::nullopt : std::optional(*record);
       }
-      MOLDAU_TRY(const auto place, places.next());
-      return place ? std::optional(protocol::Record{.offset = place->offset}) : std::nullopt;
+      MOLDAU_TRY(const auto entry, record_offsets.next());
+      return entry ? std::optional(protocol::Record{.offset = entry->offset}) : std::nullopt;
     };
-    while (!header.is_control() && at <= records.last_offset) {
+    while (!header.is_control() && next_offset <= records.last_offset) {
       const auto record = next();
       if (!record) return unreadable(record.error());
       if (!*record) break;
-      protocol::Record letter = **record;
-      const int64_t offset = letter.offset.value();
-      if (offset < at || offset > records.last_offset) continue;
-      if (letters.count() > 0 && letters.uncompressed_size_bytes() >= max_bytes) return letters;
-      at = offset + 1;
-      protocol::HeadersBuilder headers = letter_headers(group, source, records, was_rejected, offset);
+      protocol::Record dead_letter = **record;
+      const int64_t offset = dead_letter.offset.value();
+      if (offset < next_offset || offset > records.last_offset) continue;
+      if (builder.count() > 0 && builder.uncompressed_size_bytes() >= max_bytes) return builder;
+      next_offset = offset + 1;
+      protocol::HeadersBuilder headers = dead_letter_headers(group, source, records, was_rejected, offset);
       // Drop the expiry headers, so that a dead letter cannot expire before it is inspected.
-      for (const RecordHeader& own : letter.headers)
-        if (own.key != delivery::expire_after_header && own.key != delivery::expire_at_header) headers.add(own);
-      letter.offset = letters.next_offset();
-      letter.timestamp_ms = now_ms;
-      letter.headers = headers.headers();
-      letters.copy(letter);
+      for (const RecordHeader& source_header : dead_letter.headers)
+        if (source_header.key != delivery::expire_after_header && source_header.key != delivery::expire_at_header)
+          headers.add(source_header);
+      dead_letter.offset = builder.next_offset();
+      dead_letter.timestamp_ms = now_ms;
+      dead_letter.headers = headers.headers();
+      builder.copy(dead_letter);
     }
-    at = std::max(at, header.next_offset().value());
+    next_offset = std::max(next_offset, header.next_offset().value());
   }
-  return letters;
+  return builder;
 }
 
 }  // namespace
@@ -191,9 +193,9 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
                                                       std::shared_ptr<replicas::Partition> partition,
                                                       share::StateBatch records, bool was_rejected) {
   if (const auto missing = topic_to_create(replicas, group)) co_await create_topic(*missing);
-  MOLDAU_CO_TRY(Destination to, destination(replicas, group, partition->index()));
-  const replicas::ReadAnswer read =
-      co_await partition->read(Offset(records.first_offset), {.max_bytes = read_bytes, .at_least_one = true});
+  MOLDAU_CO_TRY(Destination target, resolve_destination(replicas, group, partition->index()));
+  const replicas::ReadResult read = co_await partition->read(
+      Offset(records.first_offset), {.max_bytes = max_source_read_bytes, .min_one_batch = true});
   const int64_t log_start = partition->log().log_start_offset().value();
   if (read.error == ErrorCode::offset_out_of_range && records.first_offset < log_start)
     co_return std::min(log_start, records.last_offset + 1);  // the records were deleted
@@ -201,31 +203,33 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
     co_return fail(fmt::format("cannot read {}-{} at offset {}: {}", partition->topic(), partition->index(),
                                records.first_offset, protocol::error_name(read.error)));
   Bytes bytes(read.size_bytes);
-  const auto filled = co_await read.file->read_at(read.position, bytes);
-  if (!filled) co_return fail(std::string("cannot read the records"));
-  for (size_t max_bytes = batch_bytes;; max_bytes /= 4) {
+  const auto bytes_read = co_await read.file->read_at(read.position, bytes);
+  if (!bytes_read) co_return fail(std::string("cannot read the records"));
+  for (size_t max_bytes = max_dead_letter_batch_bytes;; max_bytes /= 4) {
     int64_t next = records.first_offset;
-    std::optional<result<protocol::BatchBuilder, std::string>> made;
+    std::optional<result<protocol::BatchBuilder, std::string>> built;
     co_await replicas.environment.run_off_shard([&, now_ms = replicas.wall_clock_ms()] {
-      made = make_letters(ByteView(bytes).first(*filled), to, group, *partition, records, was_rejected, max_bytes,
-                          static_cast<int32_t>(replicas.environment.memory_plan().max_batch_bytes), now_ms, next);
+      built = build_dead_letters(ByteView(bytes).first(*bytes_read), target, group, *partition, records, was_rejected,
+                                 max_bytes, static_cast<int32_t>(replicas.environment.memory_plan().max_batch_bytes),
+                                 now_ms, next);
     });
-    MOLDAU_CO_TRY(protocol::BatchBuilder letters, std::move(*made));
+    MOLDAU_CO_TRY(protocol::BatchBuilder builder, std::move(*built));
     if (next == records.first_offset) co_return fail(std::string("the records cannot be read"));
     next = std::min(next, records.last_offset + 1);
-    const int count = static_cast<int>(letters.count());
+    const int count = static_cast<int>(builder.count());
     if (count == 0) co_return next;  // the records were compacted away
     Bytes batch;
-    co_await replicas.environment.run_off_shard([&] { batch = letters.finish(); });
-    const ErrorCode error = co_await produce(replicas, peers, to, std::move(batch));
+    co_await replicas.environment.run_off_shard([&] { batch = builder.finish(); });
+    const ErrorCode error = co_await produce(replicas, peers, target, std::move(batch));
     if (error == ErrorCode::none) co_return next;
     if (error == ErrorCode::message_too_large && count > 1) continue;
     // The record may have fit in its source topic only because it was compressed. Retry with gzip, which every client
     // supports.
     if (error == ErrorCode::message_too_large &&
-        std::exchange(to.codec, protocol::Codec::gzip) == protocol::Codec::none)
+        std::exchange(target.codec, protocol::Codec::gzip) == protocol::Codec::none)
       continue;
-    co_return fail(fmt::format("cannot write to {}-{}: {}{}", to.topic, to.partition, protocol::error_name(error),
+    co_return fail(fmt::format("cannot write to {}-{}: {}{}", target.topic, target.partition,
+                               protocol::error_name(error),
                                error == ErrorCode::message_too_large ? ". Raise its max.message.bytes" : ""));
   }
 }

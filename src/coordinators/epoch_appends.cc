@@ -22,13 +22,13 @@ EpochAppends::EpochAppends(replicas::Partition& partition, Listener& listener, i
       commit_timeout_ms_(commit_timeout_ms) {}
 
 void EpochAppends::write(std::vector<Batch> batches) {
-  if (is_over_) return;
+  if (is_closed_) return;
   std::ranges::move(batches, std::back_inserter(unwritten_));
   if (!unwritten_.empty() && !is_writing_) background_.spawn(write_all());
 }
 
 void EpochAppends::expect_commit(Id id, Offset end) {
-  if (is_over_) return;
+  if (is_closed_) return;
   uncommitted_.push_back({id, end, now_us() + commit_timeout_ms_ * 1000});
   if (!is_waiting_) background_.spawn(wait_for_commits());
 }
@@ -39,15 +39,15 @@ task<void> EpochAppends::write_all() {
     Batch next = std::move(unwritten_.front());
     unwritten_.pop_front();
     result<Offset, ErrorCode> end = fail(ErrorCode::message_too_large);
-    if (!next.bytes.empty()) end = co_await partition_.append_own(next.bytes, epoch_, next.terms);
-    if (is_over_) break;
+    if (!next.bytes.empty()) end = co_await partition_.append_internal(next.bytes, epoch_, next.options);
+    if (is_closed_) break;
     if (end) {
       expect_commit(next.id, *end);
     } else if (end.error() == ErrorCode::not_leader_or_follower) {
       depose();
     } else {
       if (!MOLDAU_MUTANT("appends-continue-after-a-failure")) unwritten_.clear();
-      listener_.failed(next.id, end.error());
+      listener_.on_failed(next.id, end.error());
     }
   }
   is_writing_ = false;
@@ -58,40 +58,40 @@ task<void> EpochAppends::wait_for_commits() {
   while (!uncommitted_.empty()) {
     const Uncommitted first = uncommitted_.front();
     const ErrorCode error = co_await partition_.wait_committed(first.end, epoch_, now_us() + check_interval_us);
-    if (is_over_) break;
+    if (is_closed_) break;
     if (error == ErrorCode::none) {
       uncommitted_.pop_front();
-      listener_.committed(first.id);
+      listener_.on_committed(first.id);
     } else if (error == ErrorCode::not_leader_or_follower || partition_.log().is_offline()) {
       depose();
     } else {  // a transient flush failure, or slow followers
-      tell_timeouts();
+      report_timeouts();
     }
   }
   is_waiting_ = false;
 }
 
-void EpochAppends::tell_timeouts() {
+void EpochAppends::report_timeouts() {
   // Iterate by index, because the listener may append more batches.
   for (size_t i = 0; i < uncommitted_.size(); ++i) {
     if (uncommitted_[i].deadline_us > now_us()) continue;
     uncommitted_[i].deadline_us = INT64_MAX;
-    listener_.timed_out(uncommitted_[i].id);
+    listener_.on_timed_out(uncommitted_[i].id);
   }
 }
 
 bool EpochAppends::is_current() {
-  if (!is_over_ && !partition_.leads(epoch_)) depose();
-  return !is_over_;
+  if (!is_closed_ && !partition_.is_leader_in(epoch_)) depose();
+  return !is_closed_;
 }
 
 void EpochAppends::depose() {
   end();
-  listener_.deposed();
+  listener_.on_deposed();
 }
 
 void EpochAppends::end() {
-  is_over_ = true;
+  is_closed_ = true;
   unwritten_.clear();
   uncommitted_.clear();
 }

@@ -20,19 +20,19 @@ class EpochAppends {
   struct Batch {
     Id id = 0;
     Bytes bytes;  // empty if encoding failed; the append then fails with MESSAGE_TOO_LARGE
-    replicas::OwnAppendTerms terms;
+    replicas::InternalAppendOptions options;
   };
 
   // Receives the outcome of each batch, in order. Callbacks may call write().
   class Listener {
    public:
-    virtual void committed(Id id) = 0;
+    virtual void on_committed(Id id) = 0;
     // Neither this batch nor a later one was written.
-    virtual void failed(Id id, protocol::ErrorCode error) = 0;
+    virtual void on_failed(Id id, protocol::ErrorCode error) = 0;
     // The batch is in the log but was not committed within the timeout. It may still be committed later.
-    virtual void timed_out(Id id) = 0;
+    virtual void on_timed_out(Id id) = 0;
     // This node no longer leads the partition in this epoch. No further writes or callbacks follow.
-    virtual void deposed() = 0;
+    virtual void on_deposed() = 0;
 
    protected:
     ~Listener() = default;
@@ -59,7 +59,7 @@ class EpochAppends {
 
   runtime::task<void> write_all();
   runtime::task<void> wait_for_commits();
-  void tell_timeouts();
+  void report_timeouts();
   void depose();
   void end();
 
@@ -71,7 +71,7 @@ class EpochAppends {
   std::deque<Uncommitted> uncommitted_;
   bool is_writing_ = false;
   bool is_waiting_ = false;
-  bool is_over_ = false;
+  bool is_closed_ = false;
   runtime::Scope background_;
 };
 

@@ -15,7 +15,7 @@ using protocol::ErrorCode;
 using replicas::Partition;
 using replicas::ReplicaShard;
 using runtime::task;
-using Answer = GroupCoordinators::Hosts::Answer;
+using GroupResult = GroupCoordinators::Hosts::Result;
 
 static groups::GroupConfig group_config(const metadata::GroupsConfig& from, const runtime::MemoryPlan& plan) {
   groups::GroupConfig to;
@@ -56,13 +56,14 @@ GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVe
       verifier_(verifier),
       shares_(shares),
       hosts_(replicas, protocol::offsets_topic),
-      working_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<Working>(); }) {}
+      operations_(replicas.environment.shards(),
+                  [](const runtime::Shard&) { return std::make_unique<ShareStateOperations>(); }) {}
 
 // --- leadership changes ---
 
 task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition) {
   if (partition.topic() != protocol::offsets_topic || is_stopped_) return runtime::ready();
-  const auto make = [this] {
+  const auto factory = [this] {
     return groups::CoordinatorShard(
         group_config(replicas_.config.groups, replicas_.environment.memory_plan()),
         [this] { return replicas_.environment.random(); },
@@ -70,13 +71,13 @@ task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition)
   };
   const auto perform = [this, index = partition.index(),
                         epoch = LeaderEpoch(partition.leader_epoch())](groups::Output& output) {
-    runtime::Scope& working = working_.of(runtime::Shard::current()).tasks;
-    for (groups::InitializeShareState& asked : output.initialize)
-      working.spawn(initialize(index, epoch, std::move(asked)));
-    for (groups::DeleteShareState& asked : output.erase) working.spawn(erase(std::move(asked)));
+    runtime::Scope& operations = operations_.of(runtime::Shard::current()).tasks;
+    for (groups::InitializeShareState& command : output.initialize)
+      operations.spawn(initialize(index, epoch, std::move(command)));
+    for (groups::DeleteShareState& command : output.erase) operations.spawn(erase(std::move(command)));
   };
-  hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
-                                             replicas_.config.groups.offsets_commit_timeout_ms, encode, make, perform));
+  hosts_.start(std::make_unique<Hosts::Host>(
+      replicas_.environment, partition, replicas_.config.groups.offsets_commit_timeout_ms, encode, factory, perform));
   return runtime::ready();
 }
 
@@ -96,37 +97,37 @@ void GroupCoordinators::topics_deleted(ReplicaShard& shard, std::span<const meta
 task<void> GroupCoordinators::stop() {
   is_stopped_ = true;  // a metadata update may still make this node a leader
   co_await hosts_.stop_all();
-  co_await working_.on_all([](Working& working) { return working.tasks.join(); });
+  co_await operations_.on_all([](ShareStateOperations& operations) { return operations.tasks.join(); });
 }
 
 // --- share groups ---
 
-task<void> GroupCoordinators::for_each_share(const std::string& group, const groups::Partitions& partitions,
-                                             std::function<task<void>(share::StateKey)> work) {
+task<void> GroupCoordinators::for_each_share_partition(const std::string& group, const groups::Partitions& partitions,
+                                                       std::function<task<void>(share::StateKey)> work) {
   constexpr size_t max_requests = 512;
-  const auto counted = [](Working& of_shard, task<void> request) -> task<void> {
-    ++of_shard.requests;
+  const auto track_in_flight = [](ShareStateOperations& shard_operations, task<void> request) -> task<void> {
+    ++shard_operations.requests;
     co_await std::move(request);
-    --of_shard.requests;
-    of_shard.answered.notify_one();
+    --shard_operations.requests;
+    shard_operations.completed.notify_one();
   };
-  Working& working = working_.of(runtime::Shard::current());
-  runtime::Scope asking;
+  ShareStateOperations& operations = operations_.of(runtime::Shard::current());
+  runtime::Scope scope;
   {
-    const runtime::Mutex::Held turn = co_await working.queue.lock();
+    const runtime::Mutex::Guard lock = co_await operations.queue.lock();
     for (const auto& [topic_id, indexes] : partitions)
       for (const int32_t index : indexes) {
-        while (working.requests == max_requests) co_await working.answered.wait();
+        while (operations.requests == max_requests) co_await operations.completed.wait();
         if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
-        asking.spawn(counted(working, work({group, topic_id, index})));
+        scope.spawn(track_in_flight(operations, work({group, topic_id, index})));
       }
   }
-  co_await asking.join();
+  co_await scope.join();
 }
 
-task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked) {
-  Working& working = working_.of(runtime::Shard::current());
-  const auto [entry, is_first] = working.initializing.emplace(asked.group, epoch);
+task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState command) {
+  ShareStateOperations& operations = operations_.of(runtime::Shard::current());
+  const auto [entry, is_first] = operations.initializing.emplace(command.group, epoch);
   if (!is_first) co_return;  // the group retries later
   const auto find_host = [&] {
     Hosts::Host* const host = hosts_.find(partition);
@@ -136,66 +137,66 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
   const auto initialize_one = [&](share::StateKey key) -> task<void> {
     if (find_host() == nullptr) co_return;
     const share::InitializeState request{key, 0,
-                                         asked.known_topics.contains(key.topic_id) ? 0 : share::no_start_offset};
-    share::StateAnswer answer = co_await shares_.ask(request);
-    if (answer.error == ErrorCode::fenced_state_epoch) {  // stale state from a deleted group with the same name
-      (void)co_await shares_.ask(share::DeleteState{key});
-      answer = co_await shares_.ask(request);
+                                         command.known_topics.contains(key.topic_id) ? 0 : share::no_start_offset};
+    share::StateResult response = co_await shares_.send(request);
+    if (response.error == ErrorCode::fenced_state_epoch) {  // stale state from a deleted group with the same name
+      (void)co_await shares_.send(share::DeleteState{key});
+      response = co_await shares_.send(request);
     }
-    if (answer.error == ErrorCode::none)
+    if (response.error == ErrorCode::none)
       initialized[key.topic_id].push_back(key.partition);
     else
       log_warning("share group {}: cannot initialize share-partition state: {} {}", key.group,
-                  protocol::error_name(answer.error), answer.message);
+                  protocol::error_name(response.error), response.message);
   };
-  co_await for_each_share(asked.group, asked.partitions, initialize_one);
-  working.initializing.erase(entry);
+  co_await for_each_share_partition(command.group, command.partitions, initialize_one);
+  operations.initializing.erase(entry);
   Hosts::Host* const host = find_host();
   if (host == nullptr) co_return;
   for (auto& [topic_id, indexes] : initialized) std::ranges::sort(indexes);
-  host->handle([group = asked.group, initialized](groups::CoordinatorShard& coordinator, int64_t now_ms) {
+  host->handle([group = command.group, initialized](groups::CoordinatorShard& coordinator, int64_t now_ms) {
     return coordinator.on_initialized(group, initialized, now_ms);
   });
 }
 
-task<void> GroupCoordinators::erase(groups::DeleteShareState asked) {
-  Working& working = working_.of(runtime::Shard::current());
-  const auto entry = working.erasing.insert(asked.group);
-  co_await for_each_share(asked.group, asked.partitions, [this](share::StateKey key) -> task<void> {
-    (void)co_await shares_.ask(share::DeleteState{std::move(key)});
+task<void> GroupCoordinators::erase(groups::DeleteShareState command) {
+  ShareStateOperations& operations = operations_.of(runtime::Shard::current());
+  const auto entry = operations.erasing.insert(command.group);
+  co_await for_each_share_partition(command.group, command.partitions, [this](share::StateKey key) -> task<void> {
+    (void)co_await shares_.send(share::DeleteState{std::move(key)});
   });
-  working.erasing.erase(entry);
-  working.erased.notify_all();
+  operations.erasing.erase(entry);
+  operations.erased.notify_all();
 }
 
-task<Answer> GroupCoordinators::add_shared_topics(groups::Call call, groups::SharedTopicsRequest request) {
+task<GroupResult> GroupCoordinators::add_share_topics(groups::Call call, groups::ShareGroupTopicsRequest request) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   const int32_t partition = coordinator_partition_of(*image, protocol::offsets_topic, request.group);
-  co_return co_await hosts_.at_home(*image, partition, [&]() -> task<Answer> {
-    Working& working = working_.of(runtime::Shard::current());
-    while (working.erasing.contains(request.group)) co_await working.erased.wait();
-    co_return co_await hosts_.ask_here(partition, std::move(call), std::move(request));
+  co_return co_await hosts_.on_owning_shard(*image, partition, [&]() -> task<GroupResult> {
+    ShareStateOperations& operations = operations_.of(runtime::Shard::current());
+    while (operations.erasing.contains(request.group)) co_await operations.erased.wait();
+    co_return co_await hosts_.submit_local(partition, std::move(call), std::move(request));
   });
 }
 
 // --- requests ---
 
-task<Answer> GroupCoordinators::ask(security::Authorized access, groups::Call call, groups::Request request) {
+task<GroupResult> GroupCoordinators::submit(security::Authorized access, groups::Call call, groups::Request request) {
   MOLDAU_ASSERT(access.resource() == security::ResourceType::group);
-  if (auto* shared = std::get_if<groups::SharedTopicsRequest>(&request); shared != nullptr && !shared->add.empty())
-    return add_shared_topics(std::move(call), std::move(*shared));
-  return hosts_.ask(access.name(), std::move(call), std::move(request));
+  if (auto* shared = std::get_if<groups::ShareGroupTopicsRequest>(&request); shared != nullptr && !shared->add.empty())
+    return add_share_topics(std::move(call), std::move(*shared));
+  return hosts_.submit(access.name(), std::move(call), std::move(request));
 }
 
-task<Answer> GroupCoordinators::fetch_offsets(groups::OffsetFetchGroup request) {
+task<GroupResult> GroupCoordinators::fetch_offsets(groups::OffsetFetchGroup request) {
   const std::string group = request.group.group_id;
-  co_return co_await hosts_.ask(group, {.version = 10}, std::move(request));
+  co_return co_await hosts_.submit(group, {.version = 10}, std::move(request));
 }
 
-task<Answer> GroupCoordinators::verify_and_ask(int32_t partition, groups::Call call,
-                                               groups::TransactionalCommit commit) {
+task<GroupResult> GroupCoordinators::verify_and_submit(int32_t partition, groups::Call call,
+                                                       groups::TransactionalCommit commit) {
   Hosts::Host* const host = hosts_.find(partition);
-  if (host == nullptr) co_return fail(hosts_.reason_for_absence(partition));
+  if (host == nullptr) co_return fail(hosts_.no_coordinator_error(partition));
   const auto guard = co_await verify_transaction(verifier_, host->partition(),
                                                  {.transactional_id = commit.request.transactional_id,
                                                   .producer_id = ProducerId(commit.request.producer_id),
@@ -207,54 +208,54 @@ task<Answer> GroupCoordinators::verify_and_ask(int32_t partition, groups::Call c
     co_return fail(guard.error() == ErrorCode::network_exception ? ErrorCode::coordinator_load_in_progress
                                                                  : guard.error());
   commit.verification_guard = *guard;
-  co_return co_await hosts_.ask_here(partition, std::move(call), std::move(commit));
+  co_return co_await hosts_.submit_local(partition, std::move(call), std::move(commit));
 }
 
-task<Answer> GroupCoordinators::commit_in_transaction(security::Authorized access, groups::Call call,
-                                                      protocol::TxnOffsetCommitRequest request) {
+task<GroupResult> GroupCoordinators::commit_in_transaction(security::Authorized access, groups::Call call,
+                                                           protocol::TxnOffsetCommitRequest request) {
   MOLDAU_ASSERT(access.resource() == security::ResourceType::group);
   const replicas::ReplicaShard& shard = replicas_.shards.of(runtime::Shard::current());
   const metadata::MetadataImagePtr image = shard.image;
   groups::TransactionalCommit commit{std::move(request)};
   if (!must_verify(shard, support_of_offset_commit(call.version)))
-    co_return co_await ask(access, std::move(call), std::move(commit));
+    co_return co_await submit(access, std::move(call), std::move(commit));
   const int32_t partition = coordinator_partition_of(*image, protocol::offsets_topic, access.name());
-  co_return co_await hosts_.at_home(*image, partition,
-                                    [&] { return verify_and_ask(partition, std::move(call), std::move(commit)); });
+  co_return co_await hosts_.on_owning_shard(
+      *image, partition, [&] { return verify_and_submit(partition, std::move(call), std::move(commit)); });
 }
 
 task<ErrorCode> GroupCoordinators::end_transaction(int32_t partition, protocol::TransactionMarker marker) {
-  const Answer answer = co_await hosts_.ask_here(partition, {}, marker);
-  co_return answer ? std::get<groups::MarkerWritten>(*answer).error_code : answer.error();
+  const GroupResult response = co_await hosts_.submit_local(partition, {}, marker);
+  co_return response ? std::get<groups::MarkerWritten>(*response).error_code : response.error();
 }
 
-task<std::vector<GroupCoordinators::Part>> GroupCoordinators::ask_for_groups(
+task<std::vector<GroupCoordinators::PartialResult>> GroupCoordinators::submit_for_groups(
     [[maybe_unused]] security::Authorized access, groups::Call call, const std::vector<std::string>& groups,
-    MakeRequest make) {
+    MakeRequest make_request) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
-  std::map<int32_t, Part> parts;
+  std::map<int32_t, PartialResult> parts;
   std::set<std::string_view> seen;  // deduplicate, so that repeated group ids cannot inflate the response
   for (const std::string& group : groups) {
     if (!seen.insert(group).second) continue;
     parts
         .try_emplace(coordinator_partition_of(*image, protocol::offsets_topic, group),
-                     Part{{}, fail(ErrorCode::not_coordinator)})
+                     PartialResult{{}, fail(ErrorCode::not_coordinator)})
         .first->second.groups.push_back(group);
   }
-  const auto ask_for = [&](int32_t partition, Part& part) -> task<void> {
-    part.answer =
-        co_await hosts_.at_home(*image, partition, [&] { return hosts_.ask_here(partition, call, make(part.groups)); });
+  const auto submit_part = [&](int32_t partition, PartialResult& part) -> task<void> {
+    part.response = co_await hosts_.on_owning_shard(
+        *image, partition, [&] { return hosts_.submit_local(partition, call, make_request(part.groups)); });
   };
-  runtime::Scope asking;
-  for (auto& [partition, part] : parts) asking.spawn(ask_for(partition, part));
-  co_await asking.join();
-  std::vector<Part> answered;
-  for (auto& [partition, part] : parts) answered.push_back(std::move(part));
-  co_return answered;
+  runtime::Scope scope;
+  for (auto& [partition, part] : parts) scope.spawn(submit_part(partition, part));
+  co_await scope.join();
+  std::vector<PartialResult> completed;
+  for (auto& [partition, part] : parts) completed.push_back(std::move(part));
+  co_return completed;
 }
 
-task<ErrorCode> GroupCoordinators::list(Hosts::TakePage take) {
-  return hosts_.list(groups::GroupPage{}, std::move(take));
+task<ErrorCode> GroupCoordinators::list(Hosts::PageHandler on_page) {
+  return hosts_.list(groups::GroupPage{}, std::move(on_page));
 }
 
 }  // namespace moldau::coordinators

@@ -31,9 +31,9 @@ class GroupCoordinators final : public replicas::Subscriber {
 
   // Sends a request to the coordinator of the group that `access` names. Fails with NOT_COORDINATOR if
   // __consumer_offsets does not exist or this node does not lead the group's partition.
-  [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> ask(security::Authorized access,
-                                                                                 groups::Call call,
-                                                                                 groups::Request request);
+  [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> submit(security::Authorized access,
+                                                                                    groups::Call call,
+                                                                                    groups::Request request);
   // Like submit(), for internal offset fetches, which need no authorization.
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> fetch_offsets(
       groups::OffsetFetchGroup request);
@@ -46,51 +46,53 @@ class GroupCoordinators final : public replicas::Subscriber {
                                                                    protocol::TransactionMarker marker);
   // Fans out a request for many groups, all covered by `access`. `make_request` builds one request per coordinator, so
   // thousands of groups need only a few calls.
-  struct Part {
+  struct PartialResult {
     std::vector<std::string> groups;
-    result<groups::Response, protocol::ErrorCode> answer;
+    result<groups::Response, protocol::ErrorCode> response;
   };
   using MakeRequest = std::function<groups::Request(const std::vector<std::string>& groups)>;
-  [[nodiscard]] runtime::task<std::vector<Part>> ask_for_groups(security::Authorized access, groups::Call call,
-                                                                const std::vector<std::string>& groups,
-                                                                MakeRequest make);
+  [[nodiscard]] runtime::task<std::vector<PartialResult>> submit_for_groups(security::Authorized access,
+                                                                            groups::Call call,
+                                                                            const std::vector<std::string>& groups,
+                                                                            MakeRequest make_request);
 
   using Hosts = CoordinatorHosts<groups::CoordinatorShard>;
   // See CoordinatorHosts::list. The caller must filter out unauthorized groups.
-  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::TakePage take);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::PageHandler on_page);
 
   // The coordinators on one shard, by partition of __consumer_offsets.
   [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
-  [[nodiscard]] runtime::task<Hosts::Answer> verify_and_ask(int32_t partition, groups::Call call,
-                                                            groups::TransactionalCommit commit);
+  [[nodiscard]] runtime::task<Hosts::Result> verify_and_submit(int32_t partition, groups::Call call,
+                                                               groups::TransactionalCommit commit);
 
   // First waits for any pending state deletion of a former group with this name, which would delete the new offsets.
-  [[nodiscard]] runtime::task<Hosts::Answer> add_shared_topics(groups::Call call, groups::SharedTopicsRequest request);
+  [[nodiscard]] runtime::task<Hosts::Result> add_share_topics(groups::Call call,
+                                                              groups::ShareGroupTopicsRequest request);
 
   // Initializes a group's state on the share coordinators, then notifies the group coordinator of `partition`.
-  runtime::task<void> initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked);
-  runtime::task<void> erase(groups::DeleteShareState asked);
+  runtime::task<void> initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState command);
+  runtime::task<void> erase(groups::DeleteShareState command);
   // Calls `work` for each partition, in FIFO order, with at most a few hundred calls in flight per shard.
-  runtime::task<void> for_each_share(const std::string& group, const groups::Partitions& partitions,
-                                     std::function<runtime::task<void>(share::StateKey)> work);
+  runtime::task<void> for_each_share_partition(const std::string& group, const groups::Partitions& partitions,
+                                               std::function<runtime::task<void>(share::StateKey)> work);
 
   replicas::Replicas& replicas_;
   TransactionVerifier& verifier_;
   ShareCoordinators& shares_;
   Hosts hosts_;
   // A shard's in-flight operations on share group state.
-  struct Working {
+  struct ShareStateOperations {
     runtime::Scope tasks;
     runtime::Mutex queue;
     size_t requests = 0;
-    runtime::Signal answered;
+    runtime::Signal completed;
     std::set<std::pair<std::string, LeaderEpoch>> initializing;  // groups
     std::multiset<std::string> erasing;
     runtime::Signal erased;
   };
-  runtime::PerShard<Working> working_;
+  runtime::PerShard<ShareStateOperations> operations_;
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -21,14 +21,14 @@ using server::TestBroker;
 task<protocol::FindCoordinatorResponse> find_coordinator(TestBroker& broker, std::string group_id) {
   protocol::FindCoordinatorRequest request;
   request.coordinator_keys = {std::move(group_id)};
-  return broker.ask<protocol::FindCoordinatorResponse>(request);
+  return broker.send<protocol::FindCoordinatorResponse>(request);
 }
 
 // Retries until the coordinator has loaded. No other error may occur, because clients treat it as fatal.
 task<ConsumerGroupHeartbeatResponse> join(TestBroker& broker, ConsumerGroupHeartbeatRequest request) {
   (void)co_await find_coordinator(broker, request.group_id);
   while (true) {
-    auto response = co_await broker.ask<ConsumerGroupHeartbeatResponse>(request, 1);
+    auto response = co_await broker.send<ConsumerGroupHeartbeatResponse>(request, 1);
     if (response.error_code != ErrorCode::coordinator_load_in_progress) co_return response;
     co_await runtime::sleep_ms(10);
   }
@@ -40,13 +40,14 @@ TEST(GroupCoordinators, return_load_in_progress_while_offsets_logs_are_created) 
   machine.run([](TestBroker& broker) -> task<void> {
     TestBroker other(broker.broker());
     runtime::Scope others;
-    others.spawn([](TestBroker& asked) -> task<void> { (void)co_await find_coordinator(asked, "other"); }(other));
+    others.spawn(
+        [](TestBroker& connection) -> task<void> { (void)co_await find_coordinator(connection, "other"); }(other));
     const auto& shard = broker.broker().shards.first();
     while (shard.image()->find_topic(protocol::offsets_topic) == nullptr) co_await runtime::yield();
     ConsumerGroupHeartbeatRequest request;
     request.group_id = "g";
     request.member_id = "m";
-    EXPECT_EQ((co_await broker.ask<ConsumerGroupHeartbeatResponse>(request, 1)).error_code,
+    EXPECT_EQ((co_await broker.send<ConsumerGroupHeartbeatResponse>(request, 1)).error_code,
               ErrorCode::coordinator_load_in_progress);
     co_await others.join();
   });
@@ -68,11 +69,11 @@ TEST(GroupCoordinators, node_pause_does_not_expire_members) {
 
     machine.world.pause(machine.node, 60'000'000);
     co_await runtime::sleep_ms(1);
-    ConsumerGroupHeartbeatRequest alive;
-    alive.group_id = "g";
-    alive.member_id = "m";
-    alive.member_epoch = joined.member_epoch;
-    EXPECT_EQ((co_await broker.ask<ConsumerGroupHeartbeatResponse>(alive, 1)).error_code, ErrorCode::none);
+    ConsumerGroupHeartbeatRequest heartbeat;
+    heartbeat.group_id = "g";
+    heartbeat.member_id = "m";
+    heartbeat.member_epoch = joined.member_epoch;
+    EXPECT_EQ((co_await broker.send<ConsumerGroupHeartbeatResponse>(heartbeat, 1)).error_code, ErrorCode::none);
   });
 }
 

@@ -40,25 +40,25 @@ static uint64_t replay_batch(ByteView batch, ReplayTarget& target) {
 }
 
 task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& partition, ReplayTarget& target,
-                                                  const bool& is_over) {
+                                                  const bool& is_canceled) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   ReplayedLog replayed{.end = log->log_end_offset()};
   Offset next = log->log_start_offset();
   bool is_committed = true;
   Bytes buffer;
-  while (next < replayed.end && !is_over) {
+  while (next < replayed.end && !is_canceled) {
     MOLDAU_CO_CHECK(co_await storage::read_log_bytes(*log, next, replay_read_bytes, buffer));
-    if (is_over) break;
+    if (is_canceled) break;
     if (buffer.empty()) break;  // compaction has removed the last records
     const Offset before = next;
     protocol::BatchCursor batches(buffer);
     while (true) {
       if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();  // batches may be compressed
-      if (is_over) co_return replayed;
+      if (is_canceled) co_return replayed;
       const auto batch = batches.next();
-      if (!batch) co_return fail(storage::Error(ErrorCode::corrupt_message, batch.error().what));
+      if (!batch) co_return fail(storage::Error(ErrorCode::corrupt_message, batch.error().message));
       if (!*batch) break;
-      next = protocol::read_header_of_any_magic((*batch)->bytes).next_offset();
+      next = protocol::read_header_any_magic((*batch)->bytes).next_offset();
       if (is_committed && next > log->high_watermark() && !MOLDAU_MUTANT("loaded-records-taken-for-committed")) {
         is_committed = false;
         target.begin_uncommitted();
@@ -70,7 +70,7 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
         replayed.records += replay_batch(*converted, target);
       else
         co_return fail(storage::Error(ErrorCode::corrupt_message,
-                                      fmt::format("the batch before offset {}: {}", next, converted.error().what)));
+                                      fmt::format("the batch before offset {}: {}", next, converted.error().message)));
     }
     if (next == before)
       co_return fail(storage::Error(ErrorCode::corrupt_message, fmt::format("no complete batch at offset {}", next)));

@@ -27,6 +27,6 @@ struct ReplayedLog {
 
 // Replays up to the current log end offset. Once `is_canceled` is true, returns without calling `target` again.
 runtime::task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& partition, ReplayTarget& target,
-                                                           const bool& is_over);
+                                                           const bool& is_canceled);
 
 }  // namespace moldau::coordinators

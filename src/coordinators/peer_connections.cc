@@ -18,38 +18,38 @@ PeerConnections::PeerConnections(const replicas::Replicas& replicas, client::Con
 task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnections::connect(int32_t broker) {
   const std::optional<runtime::Address> address = inter_broker_address(replicas_, broker);
   if (!address) co_return fail(fmt::format("broker {} has no address", broker));
-  Connections& here = connections_.of(runtime::Shard::current());
+  Connections& local = connections_.of(runtime::Shard::current());
   // Per broker, so that an unreachable broker does not block others.
-  const auto turn = co_await here.connecting.lock(broker);
+  const auto lock = co_await local.connecting.lock(broker);
   if (is_stopped_) co_return fail(std::string("the node is shutting down"));
-  const auto known = here.by_address.find(address->to_string());
-  if (known != here.by_address.end() && known->second.connection->is_open()) co_return known->second.connection;
-  auto opened = co_await client::BrokerConnection::open(replicas_.environment, here.tasks, *address, options_);
+  const auto entry = local.by_address.find(address->to_string());
+  if (entry != local.by_address.end() && entry->second.connection->is_open()) co_return entry->second.connection;
+  auto opened = co_await client::BrokerConnection::open(replicas_.environment, local.tasks, *address, options_);
   if (!opened) co_return fail(opened.error().message);
   if (is_stopped_) (*opened)->close();
-  here.by_address[address->to_string()] = {.connection = *opened, .wrong_peer = {}};
+  local.by_address[address->to_string()] = {.connection = *opened, .wrong_peer = {}};
   co_return *opened;
 }
 
-void PeerConnections::note_result(int32_t broker, protocol::ErrorCode error) {
+void PeerConnections::record_result(int32_t broker, protocol::ErrorCode error) {
   const std::optional<runtime::Address> address = inter_broker_address(replicas_, broker);
   if (!address) return;
   auto& peers = connections_.of(runtime::Shard::current()).by_address;
-  const auto known = peers.find(address->to_string());
-  if (known == peers.end() || !known->second.connection->is_open()) return;
-  Peer& peer = known->second;
-  peer.wrong_peer.note(error, runtime::Shard::current().now_ms());
+  const auto entry = peers.find(address->to_string());
+  if (entry == peers.end() || !entry->second.connection->is_open()) return;
+  Peer& peer = entry->second;
+  peer.wrong_peer.record(error, runtime::Shard::current().now_ms());
   if (!peer.wrong_peer.should_reconnect()) return;
   log_warning("reconnecting to broker {}: the node at {} keeps responding that it is not the leader or coordinator",
-              broker, known->first);
+              broker, entry->first);
   peer.connection->close();
 }
 
 task<void> PeerConnections::stop() {
   is_stopped_ = true;
-  co_await connections_.on_all([](Connections& here) -> task<void> {
-    for (const auto& [address, peer] : here.by_address) peer.connection->close();
-    co_await here.tasks.join();
+  co_await connections_.on_all([](Connections& local) -> task<void> {
+    for (const auto& [address, peer] : local.by_address) peer.connection->close();
+    co_await local.tasks.join();
   });
 }
 

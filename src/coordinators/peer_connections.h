@@ -24,25 +24,25 @@ class PeerConnections {
   // Sends a request to a broker and returns the response or an error message. For `extra_timeout_ms`, see
   // client::BrokerConnection::call.
   template <class Response>
-  [[nodiscard]] runtime::task<result<Response, std::string>> ask(int32_t broker, client::AnyRequest request,
-                                                                 int64_t extra_timeout_ms = 0) {
+  [[nodiscard]] runtime::task<result<Response, std::string>> send(int32_t broker, client::AnyRequest request,
+                                                                  int64_t extra_timeout_ms = 0) {
     MOLDAU_CO_TRY(const std::shared_ptr<client::BrokerConnection> connection, co_await connect(broker));
-    auto reply = co_await connection->call<Response>(std::move(request), extra_timeout_ms);
-    if (!reply) co_return fail(reply.error().message);
-    co_return std::move(reply->message);
+    auto response = co_await connection->call<Response>(std::move(request), extra_timeout_ms);
+    if (!response) co_return fail(response.error().message);
+    co_return std::move(response->message);
   }
   // For a caller that must know whether its request was sent, or needs the records of a response.
   [[nodiscard]] runtime::task<result<std::shared_ptr<client::BrokerConnection>, std::string>> connect(int32_t broker);
   // Records a per-partition or per-key error code from this broker. After repeated not-leader or not-coordinator
   // errors, the next request reconnects.
-  void note_result(int32_t broker, protocol::ErrorCode error);
+  void record_result(int32_t broker, protocol::ErrorCode error);
   // Closes the connections. In-flight and later requests fail.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
   struct Peer {
     std::shared_ptr<client::BrokerConnection> connection;
-    client::WrongPeerWatch wrong_peer;
+    client::WrongPeerDetector wrong_peer;
   };
   struct Connections {
     std::map<std::string, Peer> by_address;

@@ -16,47 +16,48 @@ using protocol::AddPartitionsToTxnResponse;
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr int16_t first_version_of_brokers = 4;  // earlier versions are for clients (KIP-890)
+static constexpr int16_t first_inter_broker_version = 4;  // earlier versions are for clients (KIP-890)
 
 namespace {
 
 // Adds a verification to the request. Returns false if it must wait for the next request, because each transactional id
 // may appear only once, with one producer id and epoch.
-bool add_to(AddPartitionsToTxnRequest& request, const Participation& asked) {
-  const bool verify_only = asked.client != TransactionSupport::adds_partition;
-  auto transaction = std::ranges::find(request.transactions, asked.transactional_id,
+bool add_to(AddPartitionsToTxnRequest& request, const Participation& participation) {
+  const bool verify_only = participation.client != TransactionSupport::adds_partition;
+  auto transaction = std::ranges::find(request.transactions, participation.transactional_id,
                                        &AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction::transactional_id);
   if (transaction == request.transactions.end()) {
     transaction = request.transactions.emplace(transaction);
-    transaction->transactional_id = asked.transactional_id;
-    transaction->producer_id = asked.producer_id.value();
-    transaction->producer_epoch = asked.producer_epoch.value();
+    transaction->transactional_id = participation.transactional_id;
+    transaction->producer_id = participation.producer_id.value();
+    transaction->producer_epoch = participation.producer_epoch.value();
     transaction->verify_only = verify_only;
-  } else if (transaction->producer_id != asked.producer_id.value() ||
-             transaction->producer_epoch != asked.producer_epoch.value() || transaction->verify_only != verify_only) {
+  } else if (transaction->producer_id != participation.producer_id.value() ||
+             transaction->producer_epoch != participation.producer_epoch.value() ||
+             transaction->verify_only != verify_only) {
     return false;
   }
-  auto topic =
-      std::ranges::find(transaction->topics, asked.topic, &AddPartitionsToTxnRequest::AddPartitionsToTxnTopic::name);
+  auto topic = std::ranges::find(transaction->topics, participation.topic,
+                                 &AddPartitionsToTxnRequest::AddPartitionsToTxnTopic::name);
   if (topic == transaction->topics.end()) {
     topic = transaction->topics.emplace(topic);
-    topic->name = asked.topic;
+    topic->name = participation.topic;
   }
-  if (std::ranges::find(topic->partitions, asked.partition) == topic->partitions.end())
-    topic->partitions.push_back(asked.partition);
+  if (std::ranges::find(topic->partitions, participation.partition) == topic->partitions.end())
+    topic->partitions.push_back(participation.partition);
   return true;
 }
 
-ErrorCode error_of(const AddPartitionsToTxnResponse& response, const Participation& asked) {
+ErrorCode error_of(const AddPartitionsToTxnResponse& response, const Participation& participation) {
   // This error is about the broker's permissions, not the client's.
   if (response.error_code == ErrorCode::cluster_authorization_failed) return ErrorCode::invalid_txn_state;
   if (response.error_code != ErrorCode::none) return response.error_code;
   for (const auto& transaction : response.results_by_transaction) {
-    if (transaction.transactional_id != asked.transactional_id) continue;
+    if (transaction.transactional_id != participation.transactional_id) continue;
     for (const auto& topic : transaction.topic_results) {
-      if (topic.name != asked.topic) continue;
+      if (topic.name != participation.topic) continue;
       for (const auto& partition : topic.results_by_partition)
-        if (partition.partition_index == asked.partition) return partition.partition_error_code;
+        if (partition.partition_index == participation.partition) return partition.partition_error_code;
     }
   }
   return ErrorCode::network_exception;
@@ -70,72 +71,72 @@ class RemoteVerifier::Peer {
   Peer(runtime::Environment& environment, runtime::Address address, const client::ConnectionOptions& options)
       : environment_(environment), address_(std::move(address)), options_(options) {}
 
-  [[nodiscard]] task<ErrorCode> ask(Participation participation) {
-    Question question;
-    question.asked = std::move(participation);
-    waiting_.push_back(&question);
+  [[nodiscard]] task<ErrorCode> verify(Participation participation) {
+    Verification verification;
+    verification.participation = std::move(participation);
+    pending_.push_back(&verification);
     if (!is_sending_) background_.spawn(send_all());
-    while (!question.answer) co_await question.answered.wait();
-    co_return verdict_for_client(*question.answer, question.asked.client);
+    while (!verification.error) co_await verification.completed.wait();
+    co_return error_for_client(*verification.error, verification.participation.client);
   }
   [[nodiscard]] task<void> stop() {
-    is_over_ = true;
+    is_stopped_ = true;
     if (connection_) connection_->close();
     co_await background_.join();
   }
 
  private:
-  struct Question {
-    Participation asked;
-    std::optional<ErrorCode> answer;
-    runtime::Signal answered;
+  struct Verification {
+    Participation participation;
+    std::optional<ErrorCode> error;
+    runtime::Signal completed;
   };
-  using Questions = std::vector<Question*>;
-  using Response = client::Reply<AddPartitionsToTxnResponse>;
+  using Verifications = std::vector<Verification*>;
+  using Response = client::DecodedResponse<AddPartitionsToTxnResponse>;
 
   task<void> send_all();
   task<client::client_result<Response>> exchange(AddPartitionsToTxnRequest request);
-  void note_reachable(const client::client_result<Response>& response);
+  void update_reachability(const client::client_result<Response>& response);
 
   runtime::Environment& environment_;
   const runtime::Address address_;
   const client::ConnectionOptions& options_;
   std::shared_ptr<client::BrokerConnection> connection_;
-  client::WrongPeerWatch wrong_peer_;
-  Questions waiting_;
+  client::WrongPeerDetector wrong_peer_;
+  Verifications pending_;
   bool is_sending_ = false;
-  bool is_over_ = false;
+  bool is_stopped_ = false;
   bool is_reachable_ = true;
   runtime::Scope background_;
 };
 
 task<void> RemoteVerifier::Peer::send_all() {
   is_sending_ = true;
-  while (!waiting_.empty()) {
+  while (!pending_.empty()) {
     co_await runtime::yield();  // batch all partitions of one Produce request
     AddPartitionsToTxnRequest request;
-    Questions asked, later;
-    for (Question* question : std::exchange(waiting_, {}))
-      (add_to(request, question->asked) ? asked : later).push_back(question);
+    Verifications in_flight, deferred;
+    for (Verification* verification : std::exchange(pending_, {}))
+      (add_to(request, verification->participation) ? in_flight : deferred).push_back(verification);
     const auto response = co_await exchange(std::move(request));
-    note_reachable(response);
-    for (Question* question : asked) {
+    update_reachability(response);
+    for (Verification* verification : in_flight) {
       if (response)
-        question->answer = error_of(response->message, question->asked);
+        verification->error = error_of(response->message, verification->participation);
       else  // skip verification if the coordinator does not support it
-        question->answer =
+        verification->error =
             response.error().kind == client::Error::Kind::unsupported ? ErrorCode::none : ErrorCode::network_exception;
-      wrong_peer_.note(*question->answer, runtime::Shard::current().now_ms());
-      question->answered.notify_all();
+      wrong_peer_.record(*verification->error, runtime::Shard::current().now_ms());
+      verification->completed.notify_all();
     }
-    waiting_.insert(waiting_.begin(), later.begin(), later.end());
+    pending_.insert(pending_.begin(), deferred.begin(), deferred.end());
   }
   is_sending_ = false;
 }
 
 task<client::client_result<RemoteVerifier::Peer::Response>> RemoteVerifier::Peer::exchange(
     AddPartitionsToTxnRequest request) {
-  if (is_over_) co_return fail(client::Error{.kind = client::Error::Kind::disconnected, .message = "stopped"});
+  if (is_stopped_) co_return fail(client::Error{.kind = client::Error::Kind::disconnected, .message = "stopped"});
   if (wrong_peer_.should_reconnect()) {
     log_warning("reconnecting to {}: the node there keeps responding that it is not the transaction coordinator",
                 address_.to_string());
@@ -144,15 +145,15 @@ task<client::client_result<RemoteVerifier::Peer::Response>> RemoteVerifier::Peer
   if (!connection_ || !connection_->is_open()) {
     wrong_peer_ = {};
     MOLDAU_CO_TRY(connection_, co_await client::BrokerConnection::open(environment_, background_, address_, options_));
-    if (is_over_) connection_->close();
+    if (is_stopped_) connection_->close();
   }
   client::AnyRequest any(std::move(request));
-  any.versions.min = first_version_of_brokers;
+  any.versions.min = first_inter_broker_version;
   co_return co_await connection_->call<AddPartitionsToTxnResponse>(std::move(any));
 }
 
-void RemoteVerifier::Peer::note_reachable(const client::client_result<Response>& response) {
-  if (is_over_ || response.has_value() == is_reachable_) return;
+void RemoteVerifier::Peer::update_reachability(const client::client_result<Response>& response) {
+  if (is_stopped_ || response.has_value() == is_reachable_) return;
   is_reachable_ = response.has_value();
   if (is_reachable_)
     log_info("the transaction coordinator at {} is reachable again", address_.to_string());
@@ -172,14 +173,14 @@ task<ErrorCode> RemoteVerifier::verify(Participation participation) {
   const std::optional<runtime::Address> address = locate_(participation.transactional_id);
   if (!address) return runtime::ready(ErrorCode::coordinator_not_available);
   Peers& peers = peers_.of(runtime::Shard::current());
-  if (peers.is_over) return runtime::ready(ErrorCode::network_exception);
+  if (peers.is_stopped) return runtime::ready(ErrorCode::network_exception);
   std::unique_ptr<Peer>& peer = peers.by_address[address->to_string()];
   if (!peer) peer = std::make_unique<Peer>(environment_, *address, options_);
-  return peer->ask(std::move(participation));
+  return peer->verify(std::move(participation));
 }
 
 task<void> RemoteVerifier::stop_peers(Peers& peers) {
-  peers.is_over = true;
+  peers.is_stopped = true;
   for (const auto& [address, peer] : peers.by_address) co_await peer->stop();
 }
 

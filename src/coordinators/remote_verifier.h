@@ -35,7 +35,7 @@ class RemoteVerifier final : public TransactionVerifier {
   class Peer;
   struct Peers {
     std::map<std::string, std::unique_ptr<Peer>> by_address;
-    bool is_over = false;
+    bool is_stopped = false;
   };
   static runtime::task<void> stop_peers(Peers& peers);
 

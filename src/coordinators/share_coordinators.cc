@@ -23,27 +23,27 @@ using protocol::ErrorCode;
 using replicas::Partition;
 using replicas::ReplicaShard;
 using runtime::task;
-using share::StateAnswer;
 using share::StateRequest;
+using share::StateResult;
 
-static constexpr int64_t state_retry_ms = 50;
+static constexpr int64_t state_retry_backoff_ms = 50;
 
 static EpochAppends::Batch encode_share_state(const share::StateCoordinator::Append& append, int64_t now_ms) {
   return {append.id, batch_of_records(append.records, now_ms), {}};
 }
 
 static const share::StateKey& key_of(const StateRequest& request) {
-  return std::visit([](const auto& one) -> const share::StateKey& { return one.key; }, request);
+  return std::visit([](const auto& typed) -> const share::StateKey& { return typed.key; }, request);
 }
 
-static StateAnswer refusal_of_state(ErrorCode error, std::string message = "") {
+static StateResult state_error(ErrorCode error, std::string message = "") {
   return {.error = error, .message = std::move(message), .state = {}};
 }
 
 // A coordinator that does not respond within share.coordinator.write.timeout.ms is stalled or isolated.
 static client::ConnectionOptions with_short_timeout(client::ConnectionOptions options, int32_t write_timeout_ms) {
-  constexpr int64_t travel_ms = 1'000;
-  options.request_timeout_ms = write_timeout_ms + travel_ms;
+  constexpr int64_t network_margin_ms = 1'000;
+  options.request_timeout_ms = write_timeout_ms + network_margin_ms;
   return options;
 }
 
@@ -58,7 +58,7 @@ ShareCoordinators::ShareCoordinators(replicas::Replicas& replicas, CreateTopic c
 
 // --- leadership changes ---
 
-static task<void> delete_superfluous(std::shared_ptr<Partition> partition, int64_t before) {
+static task<void> prune_state_log(std::shared_ptr<Partition> partition, int64_t before) {
   const auto deleted = co_await partition->delete_records_before(Offset(before));
   if (!deleted)
     log_warning("cannot prune redundant records from {}-{}: {}", partition->topic(), partition->index(),
@@ -68,17 +68,17 @@ static task<void> delete_superfluous(std::shared_ptr<Partition> partition, int64
 task<void> ShareCoordinators::became_leader(ReplicaShard&, Partition& partition) {
   if (partition.topic() != protocol::share_group_state_topic || is_stopped_) return runtime::ready();
   const metadata::ShareGroupsConfig& config = replicas_.config.groups.share;
-  const auto make = [&partition, &config] {
+  const auto factory = [&partition, &config] {
     return share::StateCoordinator(config.updates_per_snapshot,
                                    [&partition] { return partition.log().log_end_offset().value(); });
   };
   const auto perform = [this, &partition](share::StateCoordinator::Output& output) {
     runtime::Scope& background = background_.of(runtime::Shard::current());
-    if (output.delete_before) background.spawn(delete_superfluous(partition.shared_from_this(), *output.delete_before));
-    for (share::StateKey& key : output.with_letters) background.spawn(wake_leader(std::move(key)));
+    if (output.delete_before) background.spawn(prune_state_log(partition.shared_from_this(), *output.delete_before));
+    for (share::StateKey& key : output.with_dead_letters) background.spawn(wake_leader(std::move(key)));
   };
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition, config.write_timeout_ms,
-                                             encode_share_state, make, perform));
+                                             encode_share_state, factory, perform));
   return runtime::ready();
 }
 
@@ -104,61 +104,62 @@ task<void> ShareCoordinators::stop() {
 
 // --- requests ---
 
-task<StateAnswer> ShareCoordinators::ask_here(security::Authorized, StateRequest request) {
+task<StateResult> ShareCoordinators::submit_local(security::Authorized, StateRequest request) {
   const std::string id = key_of(request).to_string();
-  const Hosts::Answer answer =
-      co_await hosts_.ask(id, {.memory_alarm = replicas_.environment.memory_alarm()}, std::move(request));
-  co_return answer ? *answer : refusal_of_state(answer.error());
+  const Hosts::Result outcome =
+      co_await hosts_.submit(id, {.memory_alarm = replicas_.environment.memory_alarm()}, std::move(request));
+  co_return outcome ? *outcome : state_error(outcome.error());
 }
 
 namespace {
 
 // Sends a request to a share coordinator on another broker.
-struct AskPeer {
+struct RemoteStateSender {
   PeerConnections& peers;
   int32_t broker;
 
   template <class Response, class Request, class Fill>
-  task<StateAnswer> ask(const share::StateKey& key, Fill fill) const {
-    const auto response = co_await peers.ask<Response>(broker, message_about<Request>(key, fill));
-    if (!response) co_return refusal_of_state(ErrorCode::network_exception, response.error());
-    StateAnswer answer = answer_of(*response);
-    peers.note_result(broker, answer.error);
-    co_return answer;
+  task<StateResult> send(const share::StateKey& key, Fill fill) const {
+    const auto response = co_await peers.send<Response>(broker, make_state_message<Request>(key, fill));
+    if (!response) co_return state_error(ErrorCode::network_exception, response.error());
+    StateResult outcome = state_result_of(*response);
+    peers.record_result(broker, outcome.error);
+    co_return outcome;
   }
 
-  task<StateAnswer> operator()(const share::InitializeState& one) const {
-    return ask<protocol::InitializeShareGroupStateResponse, protocol::InitializeShareGroupStateRequest>(
-        one.key, [&one](auto& partition) {
-          partition.state_epoch = one.state_epoch;
-          partition.start_offset = one.start_offset;
+  task<StateResult> operator()(const share::InitializeState& typed) const {
+    return send<protocol::InitializeShareGroupStateResponse, protocol::InitializeShareGroupStateRequest>(
+        typed.key, [&typed](auto& partition) {
+          partition.state_epoch = typed.state_epoch;
+          partition.start_offset = typed.start_offset;
         });
   }
-  task<StateAnswer> operator()(const share::ReadState& one) const {
-    return ask<protocol::ReadShareGroupStateResponse, protocol::ReadShareGroupStateRequest>(
-        one.key, [&one](auto& partition) { partition.leader_epoch = one.leader_epoch; });
+  task<StateResult> operator()(const share::ReadState& typed) const {
+    return send<protocol::ReadShareGroupStateResponse, protocol::ReadShareGroupStateRequest>(
+        typed.key, [&typed](auto& partition) { partition.leader_epoch = typed.leader_epoch; });
   }
-  task<StateAnswer> operator()(const share::WriteState& one) const {
-    return ask<protocol::WriteShareGroupStateResponse, protocol::WriteShareGroupStateRequest>(
-        one.key, [&one](auto& partition) {
-          partition.state_epoch = one.state_epoch;
-          partition.leader_epoch = one.update.leader_epoch;
-          partition.start_offset = one.update.start_offset;
-          partition.delivery_complete_count = one.update.delivery_complete_count;
-          share::put_batches(partition, one.update.batches);
+  task<StateResult> operator()(const share::WriteState& typed) const {
+    return send<protocol::WriteShareGroupStateResponse, protocol::WriteShareGroupStateRequest>(
+        typed.key, [&typed](auto& partition) {
+          partition.state_epoch = typed.state_epoch;
+          partition.leader_epoch = typed.update.leader_epoch;
+          partition.start_offset = typed.update.start_offset;
+          partition.delivery_complete_count = typed.update.delivery_complete_count;
+          share::put_batches(partition, typed.update.batches);
         });
   }
-  task<StateAnswer> operator()(const share::DeleteState& one) const {
-    return ask<protocol::DeleteShareGroupStateResponse, protocol::DeleteShareGroupStateRequest>(one.key, [](auto&) {});
+  task<StateResult> operator()(const share::DeleteState& typed) const {
+    return send<protocol::DeleteShareGroupStateResponse, protocol::DeleteShareGroupStateRequest>(typed.key,
+                                                                                                 [](auto&) {});
   }
-  task<StateAnswer> operator()(const share::SummarizeState& one) const {
-    return ask<protocol::ReadShareGroupStateSummaryResponse, protocol::ReadShareGroupStateSummaryRequest>(one.key,
-                                                                                                          [](auto&) {});
+  task<StateResult> operator()(const share::SummarizeState& typed) const {
+    return send<protocol::ReadShareGroupStateSummaryResponse, protocol::ReadShareGroupStateSummaryRequest>(
+        typed.key, [](auto&) {});
   }
 };
 
 // Whether a retry may succeed: the coordinator is moving, loading or unreachable.
-bool passes(ErrorCode error) {
+bool is_retriable_state_error(ErrorCode error) {
   switch (error) {
     case ErrorCode::not_coordinator:
     case ErrorCode::coordinator_not_available:
@@ -175,29 +176,29 @@ bool passes(ErrorCode error) {
 task<std::optional<int64_t>> ShareCoordinators::end_offset(std::string name, int32_t index) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   const metadata::Topic* topic = image->find_topic(name);
-  const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(index);
-  if (described == nullptr || described->leader < 0) co_return std::nullopt;
-  if (described->leader == replicas_.config.node_id.value()) {
-    ReplicaShard& home = replicas_.home_of(topic->id, index);
-    co_return co_await runtime::call_on(home.shard, [&home, id = topic->id, index] {
-      Partition* const partition = home.find(id, index);
+  const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(index);
+  if (state == nullptr || state->leader < 0) co_return std::nullopt;
+  if (state->leader == replicas_.config.node_id.value()) {
+    ReplicaShard& owning_shard = replicas_.shard_of(topic->id, index);
+    co_return co_await runtime::call_on(owning_shard.shard, [&owning_shard, id = topic->id, index] {
+      Partition* const partition = owning_shard.find(id, index);
       return runtime::ready(partition == nullptr ? std::nullopt
                                                  : std::optional(partition->log().high_watermark().value()));
     });
   }
   protocol::ListOffsetsRequest request;
   request.replica_id = -1;
-  auto& asked = request.topics.emplace_back();
-  asked.name = name;
-  auto& partition = asked.partitions.emplace_back();
+  auto& request_topic = request.topics.emplace_back();
+  request_topic.name = name;
+  auto& partition = request_topic.partitions.emplace_back();
   partition.partition_index = index;
   partition.timestamp = storage::latest_timestamp;
-  const auto response = co_await peers_.ask<protocol::ListOffsetsResponse>(described->leader, std::move(request));
+  const auto response = co_await peers_.send<protocol::ListOffsetsResponse>(state->leader, std::move(request));
   if (!response || response->topics.size() != 1 || response->topics.front().partitions.size() != 1)
     co_return std::nullopt;
-  const auto& answer = response->topics.front().partitions.front();
-  peers_.note_result(described->leader, answer.error_code);
-  co_return answer.error_code == ErrorCode::none ? std::optional(answer.offset) : std::nullopt;
+  const auto& outcome = response->topics.front().partitions.front();
+  peers_.record_result(state->leader, outcome.error_code);
+  co_return outcome.error_code == ErrorCode::none ? std::optional(outcome.offset) : std::nullopt;
 }
 
 // There is no API for this, but any acknowledgement makes the leader load the share-partition state. This
@@ -208,7 +209,7 @@ static task<void> wake_remotely(PeerConnections& peers, int32_t leader, share::S
   open.member_id = "dead-letters";
   open.share_session_epoch = 0;
   open.is_renew_ack = true;  // fetches no records
-  const auto opened = co_await peers.ask<protocol::ShareFetchResponse>(leader, std::move(open));
+  const auto opened = co_await peers.send<protocol::ShareFetchResponse>(leader, std::move(open));
   if (!opened || opened->error_code != ErrorCode::none) co_return;
   protocol::ShareAcknowledgeRequest close;
   close.group_id = key.group;
@@ -219,7 +220,7 @@ static task<void> wake_remotely(PeerConnections& peers, int32_t leader, share::S
   auto& partition = topic.partitions.emplace_back();
   partition.partition_index = key.partition;
   partition.acknowledgement_batches.emplace_back().acknowledge_types = {0};
-  (void)co_await peers.ask<protocol::ShareAcknowledgeResponse>(leader, std::move(close));
+  (void)co_await peers.send<protocol::ShareAcknowledgeResponse>(leader, std::move(close));
 }
 
 task<void> ShareCoordinators::wake_leader(share::StateKey key) {
@@ -233,27 +234,27 @@ task<void> ShareCoordinators::wake_leader(share::StateKey key) {
     co_await wake_remotely(peers_, partition->leader, std::move(key));
 }
 
-task<StateAnswer> ShareCoordinators::ask_once(StateRequest request) {
+task<StateResult> ShareCoordinators::send_once(StateRequest request) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   if (image->find_topic(protocol::share_group_state_topic) == nullptr) {
     co_await create_topic_(std::string(protocol::share_group_state_topic));
-    co_return refusal_of_state(ErrorCode::coordinator_not_available);
+    co_return state_error(ErrorCode::coordinator_not_available);
   }
   const metadata::Broker* coordinator =
       coordinator_of(*image, protocol::share_group_state_topic, key_of(request).to_string());
-  if (coordinator == nullptr) co_return refusal_of_state(ErrorCode::coordinator_not_available);
+  if (coordinator == nullptr) co_return state_error(ErrorCode::coordinator_not_available);
   if (coordinator->id == replicas_.config.node_id.value())
-    co_return co_await ask_here(security::Authorized::as_node(), std::move(request));
-  co_return co_await std::visit(AskPeer{peers_, coordinator->id}, request);
+    co_return co_await submit_local(security::Authorized::as_node(), std::move(request));
+  co_return co_await std::visit(RemoteStateSender{peers_, coordinator->id}, request);
 }
 
-task<StateAnswer> ShareCoordinators::ask(StateRequest request) {
+task<StateResult> ShareCoordinators::send(StateRequest request) {
   const runtime::Shard& shard = runtime::Shard::current();
   const int64_t deadline_us = shard.now_us() + int64_t{replicas_.config.groups.share.write_timeout_ms} * 1000;
   while (true) {
-    StateAnswer answer = co_await ask_once(request);
-    if (!passes(answer.error) || is_stopped_ || shard.now_us() >= deadline_us) co_return answer;
-    co_await runtime::sleep_ms(state_retry_ms);
+    StateResult outcome = co_await send_once(request);
+    if (!is_retriable_state_error(outcome.error) || is_stopped_ || shard.now_us() >= deadline_us) co_return outcome;
+    co_await runtime::sleep_ms(state_retry_backoff_ms);
   }
 }
 

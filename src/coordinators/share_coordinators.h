@@ -27,12 +27,13 @@ class ShareCoordinators final : public replicas::Subscriber {
 
   // For internal callers: sends the request to the share-partition's coordinator, local or remote. Retries on retriable
   // errors for up to share.coordinator.write.timeout.ms.
-  [[nodiscard]] runtime::task<share::StateAnswer> ask(share::StateRequest request);
+  [[nodiscard]] runtime::task<share::StateResult> send(share::StateRequest request);
   // Handles a request from another broker. Returns NOT_COORDINATOR if the coordinator is not local.
-  [[nodiscard]] runtime::task<share::StateAnswer> ask_here(security::Authorized access, share::StateRequest request);
+  [[nodiscard]] runtime::task<share::StateResult> submit_local(security::Authorized access,
+                                                               share::StateRequest request);
 
   // See dead_letters.h.
-  [[nodiscard]] runtime::task<result<int64_t, std::string>> write_letters(
+  [[nodiscard]] runtime::task<result<int64_t, std::string>> produce_dead_letters(
       std::string group, std::shared_ptr<replicas::Partition> partition, share::StateBatch records, bool was_rejected) {
     return write_dead_letters(replicas_, peers_, create_topic_, std::move(group), std::move(partition), records,
                               was_rejected);
@@ -47,7 +48,7 @@ class ShareCoordinators final : public replicas::Subscriber {
   [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
-  [[nodiscard]] runtime::task<share::StateAnswer> ask_once(share::StateRequest request);
+  [[nodiscard]] runtime::task<share::StateResult> send_once(share::StateRequest request);
   [[nodiscard]] runtime::task<void> wake_leader(share::StateKey key);
 
   replicas::Replicas& replicas_;

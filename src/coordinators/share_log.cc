@@ -78,62 +78,61 @@ static std::vector<OffsetRun> runs_by_expiry(ByteView batch, int64_t now_ms, siz
 
 // Adds a batch's metadata to `batches`. `entry` holds its offsets, file position and aborted flag. `expiry_now_ms` is
 // null if its records cannot expire.
-static void examine_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch whole,
-                          const SharedLogQuestion& question, std::optional<int64_t> expiry_now_ms,
+static void examine_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
+                          const ShareReadOptions& options, std::optional<int64_t> expiry_now_ms,
                           size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
-  std::vector<OffsetRun> runs{{whole.first_offset, whole.last_offset, !whole.is_unreadable}};
-  if (expiry_now_ms && !whole.is_unreadable) runs = runs_by_expiry(bytes, *expiry_now_ms, max_record_bytes);
-  if (!question.needs_keys) {
+  std::vector<OffsetRun> runs{{entry.first_offset, entry.last_offset, !entry.is_unreadable}};
+  if (expiry_now_ms && !entry.is_unreadable) runs = runs_by_expiry(bytes, *expiry_now_ms, max_record_bytes);
+  if (!options.needs_keys) {
     for (const OffsetRun& run : runs) {
-      whole.first_offset = run.first_offset;
-      whole.last_offset = run.last_offset;
-      whole.is_unreadable = !run.is_readable;
-      batches.push_back(whole);
+      entry.first_offset = run.first_offset;
+      entry.last_offset = run.last_offset;
+      entry.is_unreadable = !run.is_readable;
+      batches.push_back(entry);
     }
     return;
   }
-  if (!whole.is_unreadable) {
-    if (whole.last_offset - whole.first_offset >= max_examined_records) {
-      whole.first_offset = std::max(whole.first_offset, question.from);
-      whole.last_offset = std::min(whole.last_offset, whole.first_offset + max_examined_records - 1);
+  if (!entry.is_unreadable) {
+    if (entry.last_offset - entry.first_offset >= max_examined_records) {
+      entry.first_offset = std::max(entry.first_offset, options.from);
+      entry.last_offset = std::min(entry.last_offset, entry.first_offset + max_examined_records - 1);
     }
-    whole.records = records_in(header, bytes, whole.first_offset, whole.last_offset, max_record_bytes);
-    std::erase_if(whole.records, [&runs](const share::ReadRecord& record) {
+    entry.records = records_in(header, bytes, entry.first_offset, entry.last_offset, max_record_bytes);
+    std::erase_if(entry.records, [&runs](const share::ReadRecord& record) {
       const auto run = std::ranges::lower_bound(runs, record.offset, {}, &OffsetRun::last_offset);
       return run != runs.end() && !run->is_readable;
     });
   }
-  batches.push_back(std::move(whole));
+  batches.push_back(std::move(entry));
 }
 
 // The header of a compressed message of magic 0 or 1 has only the offset of its last record.
-static void examine_legacy_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch whole,
-                                 const SharedLogQuestion& question, size_t max_bytes,
+static void examine_legacy_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
+                                 const ShareReadOptions& options, size_t max_bytes,
                                  std::vector<share::ReadBatch>& batches) {
   if (const auto converted = protocol::convert_legacy_batch(bytes, max_bytes)) {
-    const protocol::RecordBatchHeader complete = protocol::read_batch_header(*converted);
-    whole.first_offset = complete.base_offset.value();
-    return examine_batch(complete, *converted, whole, question, std::nullopt, max_bytes, batches);
+    const protocol::RecordBatchHeader converted_header = protocol::read_batch_header(*converted);
+    entry.first_offset = converted_header.base_offset.value();
+    return examine_batch(converted_header, *converted, entry, options, std::nullopt, max_bytes, batches);
   }
-  whole.first_offset = std::min(whole.last_offset, batches.empty() ? question.from : batches.back().last_offset + 1);
-  examine_batch(header, bytes, whole, question, std::nullopt, max_bytes, batches);
+  entry.first_offset = std::min(entry.last_offset, batches.empty() ? options.from : batches.back().last_offset + 1);
+  examine_batch(header, bytes, entry, options, std::nullopt, max_bytes, batches);
 }
 
-task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQuestion question) {
-  replicas::ReadAnswer read = co_await partition.read(
-      Offset(question.from),
-      {.read_committed = question.reads_committed, .max_bytes = question.max_bytes, .at_least_one = true});
-  SharedLogPart part{.error = read.error, .batches = {}, .file = read.file};
+task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOptions options) {
+  replicas::ReadResult read = co_await partition.read(
+      Offset(options.from),
+      {.read_committed = options.reads_committed, .max_bytes = options.max_bytes, .min_one_batch = true});
+  ShareLogSlice part{.error = read.error, .batches = {}, .file = read.file};
   if (read.error != protocol::ErrorCode::none || read.size_bytes == 0) co_return part;
   std::ranges::sort(read.aborted, {}, &storage::AbortedRange::first_offset);
   std::vector<ProducerId> aborting;  // producers with an aborted transaction at the scan position
   auto next_aborted = read.aborted.begin();
   storage::BatchScanner scanner(read.file, read.position, read.position + read.size_bytes,
-                                question.needs_keys ? storage::ScanDepth::whole_batches : storage::ScanDepth::headers);
+                                options.needs_keys ? storage::ScanDepth::whole_batches : storage::ScanDepth::headers);
   runtime::Environment& environment = partition.log().environment();
-  int64_t max_records =
-      question.needs_keys ? std::min(question.max_records, max_examined_records) : question.max_records;
-  while (part.batches.empty() || part.batches.back().last_offset - question.from + 1 < max_records) {
+  int64_t max_records = options.needs_keys ? std::min(options.max_records, max_examined_records) : options.max_records;
+  while (part.batches.empty() || part.batches.back().last_offset - options.from + 1 < max_records) {
     const storage::ScanStep step = scanner.next();
     if (step == storage::ScanStep::need_bytes) {
       if (!co_await scanner.fill()) break;
@@ -147,31 +146,31 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
     const bool is_aborted = header.is_transactional() && found != aborting.end();
     if (is_aborted && header.is_control()) aborting.erase(found);  // the abort marker
     const bool is_compressed = header.codec() != protocol::Codec::none;
-    ByteView bytes = question.needs_keys ? scanner.bytes() : ByteView();
+    ByteView bytes = options.needs_keys ? scanner.bytes() : ByteView();
     std::optional<int64_t> expiry_now_ms;
-    if (delivery::ScheduleProducer::is_any(header.producer_id)) {
+    if (delivery::ScheduleProducer::is_schedule_id(header.producer_id)) {
       expiry_now_ms = partition.log().expiry_now_ms();
       max_records = std::min(max_records, max_examined_records);
     }
     Bytes content;
     if (bytes.empty() && (expiry_now_ms || (header.magic < 2 && is_compressed))) {
       content.resize(header.size_bytes());
-      const auto filled = co_await read.file->read_at(scanner.position(), content);
-      if (!filled || *filled < content.size()) break;
+      const auto bytes_read = co_await read.file->read_at(scanner.position(), content);
+      if (!bytes_read || *bytes_read < content.size()) break;
       bytes = content;
     }
-    if (question.needs_keys) part.bytes.insert(part.bytes.end(), bytes.begin(), bytes.end());
+    if (options.needs_keys) part.bytes.insert(part.bytes.end(), bytes.begin(), bytes.end());
     const auto examine = [&] {
-      const share::ReadBatch whole{.first_offset = header.base_offset.value(),
+      const share::ReadBatch entry{.first_offset = header.base_offset.value(),
                                    .last_offset = header.last_offset().value(),
                                    .is_unreadable = is_aborted,
                                    .position = scanner.position(),
                                    .end_position = scanner.next_position()};
       const size_t max_bytes = environment.memory_plan().max_batch_bytes;
       if (header.magic < 2 && !bytes.empty())
-        examine_legacy_batch(header, bytes, whole, question, max_bytes, part.batches);
+        examine_legacy_batch(header, bytes, entry, options, max_bytes, part.batches);
       else
-        examine_batch(header, bytes, whole, question, expiry_now_ms, max_bytes, part.batches);
+        examine_batch(header, bytes, entry, options, expiry_now_ms, max_bytes, part.batches);
     };
     if (is_compressed && !bytes.empty())
       co_await environment.run_off_shard(examine);
@@ -185,42 +184,42 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
 
 // Appends a batch that holds only the acquired records of `batch`, and charges `budget_bytes`. Returns false, appending
 // nothing, if the batch predates magic 2, is corrupt, or decompresses to more than the budget.
-static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> acquired, size_t& left_bytes,
+static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> acquired, size_t& budget_bytes,
                          Bytes& to) {
-  const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic(batch);
+  const protocol::RecordBatchHeader header = protocol::read_header_any_magic(batch);
   if (header.magic < 2) return false;
   protocol::BatchBuilder copy({.base_offset = header.base_offset,
                                .leader_epoch = header.leader_epoch,
                                .timestamp_type = header.timestamp_type(),
                                .log_append_time_ms = header.max_timestamp_ms});
-  protocol::RecordIterator iterator(batch, left_bytes);
+  protocol::RecordIterator iterator(batch, budget_bytes);
   while (true) {
     const auto record = iterator.next();
     if (!record) {
-      left_bytes = 0;
+      budget_bytes = 0;
       return false;
     }
     if (*record == nullptr) break;
-    const protocol::Record& one = **record;
-    if (one.offset < copy.next_offset() || one.offset > header.last_offset()) return false;
-    left_bytes -= std::min<size_t>(left_bytes, one.size_bytes);
-    while (!acquired.empty() && acquired.front().last_offset < one.offset.value()) acquired = acquired.subspan(1);
+    const protocol::Record& current = **record;
+    if (current.offset < copy.next_offset() || current.offset > header.last_offset()) return false;
+    budget_bytes -= std::min<size_t>(budget_bytes, current.size_bytes);
+    while (!acquired.empty() && acquired.front().last_offset < current.offset.value()) acquired = acquired.subspan(1);
     if (acquired.empty()) break;
-    if (acquired.front().first_offset <= one.offset.value()) copy.copy(one);
+    if (acquired.front().first_offset <= current.offset.value()) copy.copy(current);
   }
-  const Bytes made = copy.finish();
-  to.insert(to.end(), made.begin(), made.end());
+  const Bytes rebuilt = copy.finish();
+  to.insert(to.end(), rebuilt.begin(), rebuilt.end());
   return true;
 }
 
-uint64_t SharedBatches::range_bytes() const {
+uint64_t ShareFetchBatches::range_bytes() const {
   uint64_t size = 0;
   for (const FileRange& range : ranges) size += range.size_bytes;
   return size;
 }
 
-void SharedBatches::add(const SharedLogPart& part, std::span<const share::AcquiredRange> acquired) {
-  size_t left_bytes = 4 << 20;  // bounded, because this runs on the shard
+void ShareFetchBatches::add(const ShareLogSlice& part, std::span<const share::AcquiredRange> acquired) {
+  size_t budget_bytes = 4 << 20;  // bounded, because this runs on the shard
   for (const share::ReadBatch& batch : part.batches) {
     while (!acquired.empty() && acquired.front().last_offset < batch.first_offset) acquired = acquired.subspan(1);
     int64_t count = 0;
@@ -232,17 +231,18 @@ void SharedBatches::add(const SharedLogPart& part, std::span<const share::Acquir
     const uint64_t size_bytes = batch.end_position - batch.position;
     if (count * 2 < std::ssize(batch.records) &&
         copy_records(ByteView(part.bytes).subspan(batch.position - part.batches.front().position, size_bytes), acquired,
-                     left_bytes, made))
+                     budget_bytes, rebuilt))
       continue;
-    FileRange* const before = ranges.empty() ? nullptr : &ranges.back();
+    FileRange* const previous = ranges.empty() ? nullptr : &ranges.back();
     // The batch was split into several runs, and an earlier run has already added it.
-    if (before != nullptr && before->file == part.file && before->position + before->size_bytes == batch.end_position)
+    if (previous != nullptr && previous->file == part.file &&
+        previous->position + previous->size_bytes == batch.end_position)
       continue;
-    if (before != nullptr && before->file == part.file && before->after_bytes == made.size() &&
-        before->position + before->size_bytes == batch.position)
-      before->size_bytes += size_bytes;
+    if (previous != nullptr && previous->file == part.file && previous->after_bytes == rebuilt.size() &&
+        previous->position + previous->size_bytes == batch.position)
+      previous->size_bytes += size_bytes;
     else
-      ranges.push_back({made.size(), part.file, batch.position, size_bytes});
+      ranges.push_back({rebuilt.size(), part.file, batch.position, size_bytes});
   }
 }
 

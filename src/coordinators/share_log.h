@@ -11,13 +11,13 @@ namespace moldau::coordinators {
 // This hash is persisted in share-partition state, so it must never change. See share::ReadRecord.
 [[nodiscard]] uint64_t hash_of_key(ByteView key);
 
-struct SharedLogPart {
+struct ShareLogSlice {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   std::vector<share::ReadBatch> batches;  // empty at the log end
   runtime::FilePtr file;
   Bytes bytes;  // the batch bytes, if needs_keys was set
 };
-struct SharedLogQuestion {
+struct ShareReadOptions {
   int64_t from = 0;  // offset
   uint64_t max_bytes = 0;
   int64_t max_records = INT64_MAX;  // approximate; a client may request megabytes but only a few hundred records
@@ -25,25 +25,25 @@ struct SharedLogQuestion {
   bool needs_keys = false;          // also lists each batch's records, which requires decompression
 };
 // Any offset between `from` and the end of the last batch that the result omits is never delivered.
-[[nodiscard]] runtime::task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQuestion question);
+[[nodiscard]] runtime::task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOptions options);
 
 // The record batches sent to a member, which may process only the acquired records in them. File ranges are interleaved
 // with batches that were rebuilt for this member.
-struct SharedBatches {
+struct ShareFetchBatches {
   struct FileRange {
     size_t after_bytes = 0;  // position in `rebuilt`
     runtime::FilePtr file;
     uint64_t position = 0;
     uint64_t size_bytes = 0;
   };
-  Bytes made;
+  Bytes rebuilt;
   std::vector<FileRange> ranges;
 
   [[nodiscard]] uint64_t range_bytes() const;
-  [[nodiscard]] uint64_t size_bytes() const { return made.size() + range_bytes(); }
+  [[nodiscard]] uint64_t size_bytes() const { return rebuilt.size() + range_bytes(); }
   // Adds the batches of `part` that contain acquired records. A batch with few acquired records is rebuilt from just
   // those; otherwise the whole batch might be sent once per record.
-  void add(const SharedLogPart& part, std::span<const share::AcquiredRange> acquired);
+  void add(const ShareLogSlice& part, std::span<const share::AcquiredRange> acquired);
 };
 
 }  // namespace moldau::coordinators

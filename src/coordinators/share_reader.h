@@ -20,11 +20,11 @@
 
 namespace moldau::coordinators {
 
-struct ShareRead {
+struct ShareReadResult {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   std::string message;
   std::vector<share::AcquiredRange> acquired;
-  SharedBatches batches;
+  ShareFetchBatches batches;
 };
 
 class ShareReader {
@@ -32,8 +32,8 @@ class ShareReader {
   // The group's configs, from the latest metadata.
   struct Settings {
     share::Limits limits;
-    bool reads_committed = false;     // share.isolation.level
-    std::string reset_to = "latest";  // share.auto.offset.reset
+    bool reads_committed = false;              // share.isolation.level
+    std::string auto_offset_reset = "latest";  // share.auto.offset.reset
   };
   ShareReader(std::string group, std::shared_ptr<replicas::Partition> partition, ShareCoordinators& coordinators,
               std::function<Settings()> settings);
@@ -41,14 +41,14 @@ class ShareReader {
 
   // Acquires records for a member and returns them; empty if none are available. `watch`, if set, fires when records
   // may have become available.
-  [[nodiscard]] runtime::task<ShareRead> read(share::HolderPtr holder, share::Wish wish, uint64_t max_bytes,
-                                              std::shared_ptr<replicas::FetchWatch> watch);
+  [[nodiscard]] runtime::task<ShareReadResult> read(share::HolderPtr holder, share::AcquireOptions options,
+                                                    uint64_t max_bytes, std::shared_ptr<replicas::FetchWatch> watch);
   // Returns once the acknowledgements are persisted.
-  [[nodiscard]] runtime::task<share::Refusal> acknowledge(share::HolderPtr holder,
-                                                          std::vector<share::Acknowledgement> batches);
+  [[nodiscard]] runtime::task<share::ShareError> acknowledge(share::HolderPtr holder,
+                                                             std::vector<share::Acknowledgement> batches);
   // Called when a member starts fetching. Reloads the state, because the offsets may have been reset while the group
   // was empty.
-  void member_arrives();
+  void on_member_start();
   // Release the acquisition locks of a member or of a closed connection.
   void release_member(const std::string& member);
   void release_connection(uint64_t connection, bool was_sent);
@@ -61,24 +61,25 @@ class ShareReader {
   [[nodiscard]] replicas::Partition& partition() const { return *partition_; }
   // Whether this reader can be evicted without losing state. The caller must hold the only reference.
   [[nodiscard]] bool is_idle() const {
-    return (!records_ || records_->is_at_rest()) && !is_storing_ && !is_sending_letters_ && waiting_.empty();
+    return (!state_ || state_->is_quiescent()) && !is_persisting_ && !is_sending_dead_letters_ && waiters_.empty();
   }
   // Null before the state is loaded.
-  [[nodiscard]] const share::SharePartition* records() const { return records_ ? &*records_ : nullptr; }
+  [[nodiscard]] const share::SharePartition* share_partition() const { return state_ ? &*state_ : nullptr; }
 
  private:
   struct Waiter {
     std::optional<protocol::ErrorCode> outcome;
-    runtime::Signal told;
+    runtime::Signal completed;
   };
 
-  [[nodiscard]] runtime::task<share::Refusal> load();
-  [[nodiscard]] runtime::task<result<int64_t, protocol::ErrorCode>> first_offset(const std::string& reset_to);
-  void store();
-  runtime::task<void> store_all();
+  [[nodiscard]] runtime::task<share::ShareError> load();
+  [[nodiscard]] runtime::task<result<int64_t, protocol::ErrorCode>> initial_start_offset(
+      const std::string& auto_offset_reset);
+  void schedule_persist();
+  runtime::task<void> persist_changes();
   runtime::task<void> send_dead_letters();
-  void tell(share::WriteId id, protocol::ErrorCode outcome);
-  void forget_state();
+  void complete_waiters(share::WriteId id, protocol::ErrorCode outcome);
+  void discard_state();
   void fire_watches();
   void arm_timer();
   void on_timer();
@@ -89,18 +90,18 @@ class ShareReader {
   const int32_t leader_epoch_;
   ShareCoordinators& coordinators_;
   const std::function<Settings()> settings_;
-  std::optional<share::SharePartition> records_;
-  std::optional<share::SharePartition> before_;  // kept while a reload is pending
-  int64_t loads_ = 0;                            // number of times `state_` was loaded
+  std::optional<share::SharePartition> state_;
+  std::optional<share::SharePartition> previous_state_;  // kept while a reload is pending
+  int64_t load_count_ = 0;                               // number of times `state_` was loaded
   int32_t state_epoch_ = 0;
   runtime::Mutex loading_;
   runtime::Mutex reading_;  // concurrent fetches would read the same records
-  std::multimap<share::WriteId, Waiter*> waiting_;
+  std::multimap<share::WriteId, Waiter*> waiters_;
   std::vector<std::shared_ptr<replicas::FetchWatch>> watches_;
-  bool is_storing_ = false;
-  bool is_sending_letters_ = false;
-  runtime::Signal over_;
-  bool is_over_ = false;
+  bool is_persisting_ = false;
+  bool is_sending_dead_letters_ = false;
+  runtime::Signal stopped_;
+  bool is_stopped_ = false;
   runtime::TimerId timer_ = runtime::no_timer;
   int64_t timer_deadline_ms_ = 0;
   runtime::Scope background_;

@@ -12,73 +12,75 @@ using runtime::task;
 
 static ShareReader::Settings settings_of(const metadata::MetadataImage& image,
                                          const metadata::ShareGroupsConfig& broker, const std::string& group) {
-  const auto limited = [&](const std::string& name, const metadata::LimitedSetting& limits) {
+  const auto bounded_config = [&](const std::string& name, const metadata::LimitedSetting& limits) {
     return metadata::group_setting(image, group, "share." + name, limits);
   };
-  const auto text = [&](const std::string& name, std::string otherwise) {
-    return metadata::group_setting(image, group, name, std::move(otherwise));
+  const auto string_config = [&](const std::string& name, std::string fallback) {
+    return metadata::group_setting(image, group, name, std::move(fallback));
   };
-  const auto number = [&](const std::string& name, int64_t otherwise) {
-    const std::string set = text(name, "");
-    std::from_chars(set.data(), set.data() + set.size(), otherwise);
-    return otherwise;
+  const auto number_config = [&](const std::string& name, int64_t fallback) {
+    const std::string value = string_config(name, "");
+    std::from_chars(value.data(), value.data() + value.size(), fallback);
+    return fallback;
   };
-  return {.limits = {.delivery_count = limited("delivery.count.limit", broker.delivery_count_limit),
-                     .lock_ms = limited("record.lock.duration.ms", broker.record_lock_duration_ms),
-                     .locks = limited("partition.max.record.locks", broker.partition_max_record_locks),
-                     .may_renew = text("share.renew.acknowledge.enable", "true") == "true",
-                     .has_dead_letters = !text("errors.deadletterqueue.topic.name", "").empty(),
-                     .in_key_order = text("moldau.share.order", "none") == "key",
-                     .retry_ms = number("moldau.share.retry.backoff.ms", 0),
-                     .retry_max_ms = number("moldau.share.retry.backoff.max.ms", 3'600'000)},
-          .reads_committed = text("share.isolation.level", "") == "read_committed",
-          .reset_to = text("share.auto.offset.reset", "latest")};
+  return {
+      .limits = {.max_delivery_count = bounded_config("delivery.count.limit", broker.delivery_count_limit),
+                 .lock_duration_ms = bounded_config("record.lock.duration.ms", broker.record_lock_duration_ms),
+                 .max_record_locks = bounded_config("partition.max.record.locks", broker.partition_max_record_locks),
+                 .may_renew = string_config("share.renew.acknowledge.enable", "true") == "true",
+                 .has_dead_letters = !string_config("errors.deadletterqueue.topic.name", "").empty(),
+                 .in_key_order = string_config("moldau.share.order", "none") == "key",
+                 .retry_backoff_ms = number_config("moldau.share.retry.backoff.ms", 0),
+                 .retry_backoff_max_ms = number_config("moldau.share.retry.backoff.max.ms", 3'600'000)},
+      .reads_committed = string_config("share.isolation.level", "") == "read_committed",
+      .auto_offset_reset = string_config("share.auto.offset.reset", "latest")};
 }
 
 ShareReaders::ShareReaders(replicas::Replicas& replicas, ShareCoordinators& coordinators)
     : replicas_(replicas),
       coordinators_(coordinators),
-      here_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<Here>(); }) {
+      per_shard_(replicas.environment.shards(),
+                 [](const runtime::Shard&) { return std::make_unique<ShardReaders>(); }) {
   coordinators.wake_reader = [this](share::StateKey key) { return wake_reader(std::move(key)); };
 }
 
-static task<void> end_reader(std::shared_ptr<ShareReader> reader) { co_await reader->stop(); }
+static task<void> stop_reader(std::shared_ptr<ShareReader> reader) { co_await reader->stop(); }
 
 task<void> ShareReaders::resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) {
-  Here& here = here_.of(shard.shard);
-  for (auto at = here.readers.lower_bound({partition.topic_id(), partition.index(), ""});
-       at != here.readers.end() && at->first.topic_id == partition.topic_id() &&
+  ShardReaders& local = per_shard_.of(shard.shard);
+  for (auto at = local.readers.lower_bound({partition.topic_id(), partition.index(), ""});
+       at != local.readers.end() && at->first.topic_id == partition.topic_id() &&
        at->first.partition == partition.index();
-       at = here.readers.erase(at))
-    here.ending.spawn(end_reader(std::move(at->second)));
+       at = local.readers.erase(at))
+    local.background.spawn(stop_reader(std::move(at->second)));
   return runtime::ready();
 }
 
 task<void> ShareReaders::stop() {
   is_stopped_ = true;
-  return here_.on_all([](Here& here) -> task<void> {
-    for (auto& [key, reader] : std::exchange(here.readers, {})) here.ending.spawn(end_reader(reader));
-    co_await here.ending.join();
+  return per_shard_.on_all([](ShardReaders& local) -> task<void> {
+    for (auto& [key, reader] : std::exchange(local.readers, {})) local.background.spawn(stop_reader(reader));
+    co_await local.background.join();
   });
 }
 
 // Evicts idle readers, such as those of deleted groups.
-void ShareReaders::remove_idle(Here& here) {
-  for (auto at = here.readers.begin(); at != here.readers.end();) {
+void ShareReaders::remove_idle(ShardReaders& local) {
+  for (auto at = local.readers.begin(); at != local.readers.end();) {
     if (at->second.use_count() > 1 || !at->second->is_idle()) {
       ++at;
       continue;
     }
-    here.ending.spawn(end_reader(std::move(at->second)));
-    at = here.readers.erase(at);
+    local.background.spawn(stop_reader(std::move(at->second)));
+    at = local.readers.erase(at);
   }
-  here.most_readers = std::max<size_t>(1'000, 2 * here.readers.size());
+  local.eviction_threshold = std::max<size_t>(1'000, 2 * local.readers.size());
 }
 
 std::shared_ptr<ShareReader> ShareReaders::open(const std::string& group, replicas::Partition& partition) {
-  Here& here = here_.of(runtime::Shard::current());
-  if (here.readers.size() >= here.most_readers) remove_idle(here);
-  std::shared_ptr<ShareReader>& reader = here.readers[{partition.topic_id(), partition.index(), group}];
+  ShardReaders& local = per_shard_.of(runtime::Shard::current());
+  if (local.readers.size() >= local.eviction_threshold) remove_idle(local);
+  std::shared_ptr<ShareReader>& reader = local.readers[{partition.topic_id(), partition.index(), group}];
   if (!reader)
     reader = std::make_shared<ShareReader>(group, partition.shared_from_this(), coordinators_, [this, group] {
       return settings_of(*replicas_.shards.of(runtime::Shard::current()).image, replicas_.config.groups.share, group);
@@ -86,59 +88,59 @@ std::shared_ptr<ShareReader> ShareReaders::open(const std::string& group, replic
   return reader;
 }
 
-const share::SharePartition* ShareReaders::records_of(const std::string& group,
-                                                      const replicas::Partition& partition) const {
+const share::SharePartition* ShareReaders::find_share_partition(const std::string& group,
+                                                                const replicas::Partition& partition) const {
   const ByKey& readers = of(runtime::Shard::current());
   const auto reader = readers.find({partition.topic_id(), partition.index(), group});
-  return reader == readers.end() ? nullptr : reader->second->records();
+  return reader == readers.end() ? nullptr : reader->second->share_partition();
 }
 
-task<void> ShareReaders::member_arrives(std::string group) {
-  co_await here_.on_all([&](Here& here) {
-    for (const auto& [key, reader] : here.readers)
-      if (key.group == group) reader->member_arrives();
+task<void> ShareReaders::on_member_start(std::string group) {
+  co_await per_shard_.on_all([&](ShardReaders& local) {
+    for (const auto& [key, reader] : local.readers)
+      if (key.group == group) reader->on_member_start();
   });
 }
 
 task<void> ShareReaders::release_member(std::string group, std::string member) {
-  co_await here_.on_all([&](Here& here) {
-    for (const auto& [key, reader] : here.readers)
+  co_await per_shard_.on_all([&](ShardReaders& local) {
+    for (const auto& [key, reader] : local.readers)
       if (key.group == group) reader->release_member(member);
   });
 }
 
 void ShareReaders::connection_closed(uint64_t connection, bool was_sent) {
-  if (!is_stopped_) here_.of(runtime::Shard::current()).ending.spawn(release_connection(connection, was_sent));
+  if (!is_stopped_) per_shard_.of(runtime::Shard::current()).background.spawn(release_connection(connection, was_sent));
 }
 
 task<void> ShareReaders::release_connection(uint64_t connection, bool was_sent) {
-  return here_.on_all([connection, was_sent](Here& here) {
-    for (const auto& [key, reader] : here.readers) reader->release_connection(connection, was_sent);
+  return per_shard_.on_all([connection, was_sent](ShardReaders& local) {
+    for (const auto& [key, reader] : local.readers) reader->release_connection(connection, was_sent);
   });
 }
 
 task<void> ShareReaders::wake_reader(share::StateKey key) {
-  replicas::ReplicaShard& home = replicas_.home_of(key.topic_id, key.partition);
-  co_await runtime::call_on(home.shard, [&]() -> task<void> {
-    replicas::Partition* const partition = home.find(key.topic_id, key.partition);
+  replicas::ReplicaShard& owner = replicas_.shard_of(key.topic_id, key.partition);
+  co_await runtime::call_on(owner.shard, [&]() -> task<void> {
+    replicas::Partition* const partition = owner.find(key.topic_id, key.partition);
     if (is_stopped_ || partition == nullptr || !partition->is_leader()) co_return;
     const std::shared_ptr<ShareReader> reader = open(key.group, *partition);
     co_await reader->wake();
   });
 }
 
-task<std::vector<MetricFamily>> ShareReaders::describe() {
-  struct Left {
+task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
+  struct Backlog {
     MetricLabels labels;
     int64_t in_flight = 0;
     int64_t not_delivered = 0;
   };
   const size_t max_bytes = replicas_.environment.memory_plan().descriptions_bytes;
-  const std::vector<std::vector<Left>> of_shards = co_await here_.on_all([max_bytes](const Here& here) {
-    std::vector<Left> found;
+  const std::vector<std::vector<Backlog>> by_shard = co_await per_shard_.on_all([max_bytes](const ShardReaders& local) {
+    std::vector<Backlog> found;
     size_t bytes = 0;
-    for (const auto& [key, reader] : here.readers) {
-      const share::SharePartition* const records = reader->records();
+    for (const auto& [key, reader] : local.readers) {
+      const share::SharePartition* const records = reader->share_partition();
       if (records == nullptr) continue;
       replicas::Partition& partition = reader->partition();
       // Two samples, each copied several times during serialization.
@@ -159,11 +161,11 @@ task<std::vector<MetricFamily>> ShareReaders::describe() {
                                       .help = "Records whose delivery is not complete, including in-flight records.",
                                       .kind = MetricKind::gauge,
                                       .samples = {}}};
-  for (const auto& shard : of_shards) {
-    for (const Left& left : shard) {
-      families[0].samples.push_back({.labels = left.labels, .value = static_cast<double>(left.in_flight)});
+  for (const auto& shard : by_shard) {
+    for (const Backlog& backlog : shard) {
+      families[0].samples.push_back({.labels = backlog.labels, .value = static_cast<double>(backlog.in_flight)});
       families[1].samples.push_back(
-          {.labels = left.labels, .value = static_cast<double>(left.in_flight + left.not_delivered)});
+          {.labels = backlog.labels, .value = static_cast<double>(backlog.in_flight + backlog.not_delivered)});
     }
   }
   co_return families;

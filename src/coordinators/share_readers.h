@@ -32,10 +32,10 @@ class ShareReaders final : public replicas::Subscriber {
   [[nodiscard]] std::shared_ptr<ShareReader> open(const std::string& group, replicas::Partition& partition);
   // Call on the partition's owning shard. Null unless a reader has loaded the group's state. Valid until the next
   // suspension.
-  [[nodiscard]] const share::SharePartition* records_of(const std::string& group,
-                                                        const replicas::Partition& partition) const;
+  [[nodiscard]] const share::SharePartition* find_share_partition(const std::string& group,
+                                                                  const replicas::Partition& partition) const;
   // Call from any shard when a member starts fetching.
-  [[nodiscard]] runtime::task<void> member_arrives(std::string group);
+  [[nodiscard]] runtime::task<void> on_member_start(std::string group);
   // Releases the acquisition locks of a departing member.
   [[nodiscard]] runtime::task<void> release_member(std::string group, std::string member);
   // Releases, in the background, all records acquired over a closed connection. `was_sent` is whether members may have
@@ -43,7 +43,7 @@ class ShareReaders final : public replicas::Subscriber {
   void connection_closed(uint64_t connection, bool was_sent = true);
 
   // Collects metrics for a scrape.
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
 
   // The readers on one shard, by partition and group.
   struct Key {
@@ -53,21 +53,21 @@ class ShareReaders final : public replicas::Subscriber {
     friend auto operator<=>(const Key&, const Key&) = default;
   };
   using ByKey = std::map<Key, std::shared_ptr<ShareReader>>;
-  [[nodiscard]] const ByKey& of(const runtime::Shard& shard) const { return here_.of(shard).readers; }
+  [[nodiscard]] const ByKey& of(const runtime::Shard& shard) const { return per_shard_.of(shard).readers; }
 
  private:
-  struct Here {
+  struct ShardReaders {
     ByKey readers;
-    size_t most_readers = 1'000;  // above this, idle readers are evicted
-    runtime::Scope ending;        // stops old readers without delaying metadata updates, and releases locks
+    size_t eviction_threshold = 1'000;  // above this, idle readers are evicted
+    runtime::Scope background;          // stops old readers without delaying metadata updates, and releases locks
   };
-  static void remove_idle(Here& here);
+  static void remove_idle(ShardReaders& local);
   [[nodiscard]] runtime::task<void> release_connection(uint64_t connection, bool was_sent);
   [[nodiscard]] runtime::task<void> wake_reader(share::StateKey key);
 
   replicas::Replicas& replicas_;
   ShareCoordinators& coordinators_;
-  runtime::PerShard<Here> here_;
+  runtime::PerShard<ShardReaders> per_shard_;
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -59,7 +59,7 @@ task<void> write(TestBroker& broker, int records, int keys = 0, std::string valu
   auto& topic = request.topic_data.emplace_back();
   topic.name = "t";
   topic.partition_data.emplace_back().records = Records(batch);
-  const auto response = co_await broker.ask<ProduceResponse>(request, 12);
+  const auto response = co_await broker.send<ProduceResponse>(request, 12);
   EXPECT_EQ(response.responses.at(0).partition_responses.at(0).error_code, ErrorCode::none);
 }
 
@@ -73,7 +73,7 @@ struct Member {
   task<void> join() {
     FindCoordinatorRequest find;
     find.coordinator_keys = {"g"};
-    (void)co_await broker.ask<FindCoordinatorResponse>(find);
+    (void)co_await broker.send<FindCoordinatorResponse>(find);
     size_t assigned = 0;
     while (assigned == 0) {
       ShareGroupHeartbeatRequest request;
@@ -81,7 +81,7 @@ struct Member {
       request.member_id = id;
       request.member_epoch = epoch;
       if (epoch == 0) request.subscribed_topic_names = {"t"};
-      const auto response = co_await broker.ask<ShareGroupHeartbeatResponse>(request);
+      const auto response = co_await broker.send<ShareGroupHeartbeatResponse>(request);
       const bool is_loading = response.error_code == ErrorCode::coordinator_load_in_progress ||
                               response.error_code == ErrorCode::not_coordinator ||
                               response.error_code == ErrorCode::coordinator_not_available;
@@ -103,13 +103,13 @@ struct Member {
     auto& topic = request.topics.emplace_back();
     topic.topic_id = broker.broker().shards.first().image()->find_topic("t")->id;
     topic.partitions.emplace_back();
-    const auto response = co_await broker.ask<ShareFetchResponse>(request);
+    const auto response = co_await broker.send<ShareFetchResponse>(request);
     EXPECT_EQ(response.error_code, ErrorCode::none) << response.error_message.value_or("");
     if (session_epoch == 0) EXPECT_EQ(response.responses.size(), 1U) << "the first response lists every partition";
     ++session_epoch;
     std::vector<std::vector<int64_t>> ranges;
-    for (const auto& answered : response.responses)
-      for (const auto& partition : answered.partitions) {
+    for (const auto& response_topic : response.responses)
+      for (const auto& partition : response_topic.partitions) {
         EXPECT_EQ(partition.error_code, ErrorCode::none) << partition.error_message.value_or("");
         for (const auto& range : partition.acquired_records)
           ranges.push_back({range.first_offset, range.last_offset, range.delivery_count});
@@ -127,13 +127,14 @@ struct Member {
     batch.first_offset = first;
     batch.last_offset = last;
     batch.acknowledge_types = {type};
-    const auto response = co_await broker.ask<ShareAcknowledgeResponse>(request);
+    const auto response = co_await broker.send<ShareAcknowledgeResponse>(request);
     if (response.error_code != ErrorCode::none) co_return response.error_code;
     co_return response.responses.at(0).partitions.at(0).error_code;
   }
 };
 
-task<void> begin_at_first(TestBroker& broker, const std::string& dead_letters = "", const std::string& order = "none") {
+task<void> configure_from_earliest(TestBroker& broker, const std::string& dead_letters = "",
+                                   const std::string& order = "none") {
   IncrementalAlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = 32;  // group
@@ -149,14 +150,14 @@ task<void> begin_at_first(TestBroker& broker, const std::string& dead_letters = 
     set("errors.deadletterqueue.topic.name", dead_letters);
     set("errors.deadletterqueue.copy.record.enable", "true");
   }
-  const auto response = co_await broker.ask<IncrementalAlterConfigsResponse>(request);
+  const auto response = co_await broker.send<IncrementalAlterConfigsResponse>(request);
   EXPECT_EQ(response.responses.at(0).error_code, ErrorCode::none);
 }
 
 TEST(ShareReaders, deliver_records_until_they_are_accepted) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker);
+    co_await configure_from_earliest(broker);
     co_await write(broker, 10);
     Member member{broker};
     co_await member.join();
@@ -173,25 +174,25 @@ TEST(ShareReaders, deliver_records_until_they_are_accepted) {
     co_await other.join();
     EXPECT_THAT(co_await other.fetch(5'000), ElementsAre(ElementsAre(5, 9, 3)));
     co_await write(broker, 2);
-    const std::vector<MetricFamily> metrics = co_await broker.broker().share_readers.describe();
+    const std::vector<MetricFamily> metrics = co_await broker.broker().share_readers.collect_metrics();
     EXPECT_EQ(metrics.at(0).samples.at(0).value, 5) << "in flight";
     EXPECT_EQ(metrics.at(1).samples.at(0).value, 7) << "lag";
     EXPECT_EQ(metrics.at(1).samples.at(0).labels.at(0).second, "g");
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 task<DescribeProducersResponse::PartitionResponse> in_flight_of(TestBroker& broker, std::string group) {
   DescribeProducersRequest request;
   request.topics.push_back({.name = "t", .partition_indexes = {0}});
   request.share_group_id = std::move(group);
-  co_return (co_await broker.ask<DescribeProducersResponse>(request)).topics.at(0).partitions.at(0);
+  co_return (co_await broker.send<DescribeProducersResponse>(request)).topics.at(0).partitions.at(0);
 }
 
 TEST(ShareReaders, report_in_flight_records_to_authorized_clients) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker);
+    co_await configure_from_earliest(broker);
     co_await write(broker, 10);
     Member member{broker};
     co_await member.join();
@@ -199,10 +200,10 @@ TEST(ShareReaders, report_in_flight_records_to_authorized_clients) {
     EXPECT_EQ(co_await member.acknowledge(0, 1, release), ErrorCode::none);
     EXPECT_EQ(co_await member.acknowledge(2, 4, accept), ErrorCode::none);
     co_await runtime::sleep_ms(10'000);
-    const auto described = co_await in_flight_of(broker, "g");
-    EXPECT_EQ(described.in_flight_count, 7);
+    const auto description = co_await in_flight_of(broker, "g");
+    EXPECT_EQ(description.in_flight_count, 7);
     std::vector<std::string> ranges;
-    for (const auto& range : described.in_flight_ranges)
+    for (const auto& range : description.in_flight_ranges)
       ranges.push_back(fmt::format("{}..{} state {}, delivered {}, '{}', {} s", range.first_offset, range.last_offset,
                                    range.delivery_state, range.delivery_count, range.member_id,
                                    (range.remaining_ms + 999) / 1000));
@@ -218,34 +219,34 @@ TEST(ShareReaders, report_in_flight_records_to_authorized_clients) {
     EXPECT_EQ(denied.in_flight_count, -1);
     EXPECT_THAT(denied.in_flight_ranges, IsEmpty());
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 TEST(ShareReaders, delayed_fetch_receives_new_and_released_records) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     Member member{broker};
     co_await member.join();
     EXPECT_THAT(co_await member.fetch(0), IsEmpty());
-    runtime::Scope later;
-    later.spawn([](TestBroker& to) -> task<void> {
+    runtime::Scope background;
+    background.spawn([](TestBroker& target) -> task<void> {
       co_await runtime::sleep_ms(300);
-      TestBroker producer(to.broker());
+      TestBroker producer(target.broker());
       co_await write(producer, 3);
     }(broker));
     EXPECT_THAT(co_await member.fetch(10'000), ElementsAre(ElementsAre(0, 2, 1)));
-    co_await later.join();
+    co_await background.join();
     const int64_t locked_us = runtime::Shard::current().now_us();
     EXPECT_THAT(co_await member.fetch(60'000), ElementsAre(ElementsAre(0, 2, 2))) << "the acquisition lock has expired";
     EXPECT_NEAR(static_cast<double>(runtime::Shard::current().now_us() - locked_us), 30e6, 1e6);
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 TEST(ShareReaders, released_record_is_redelivered_after_its_backoff) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker);
+    co_await configure_from_earliest(broker);
     IncrementalAlterConfigsRequest request;
     auto& resource = request.resources.emplace_back();
     resource.resource_type = 32;  // group
@@ -253,7 +254,7 @@ TEST(ShareReaders, released_record_is_redelivered_after_its_backoff) {
     auto& config = resource.configs.emplace_back();
     config.name = "moldau.share.retry.backoff.ms";
     config.value = "3000";
-    EXPECT_EQ((co_await broker.ask<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code,
+    EXPECT_EQ((co_await broker.send<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code,
               ErrorCode::none);
     co_await write(broker, 1);
     Member member{broker};
@@ -266,11 +267,11 @@ TEST(ShareReaders, released_record_is_redelivered_after_its_backoff) {
     EXPECT_GE(waited_ms, 3'000);
     EXPECT_LT(waited_ms, 3'300);
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 TEST(ShareReaders, added_partition_starts_at_offset_zero) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     Member member{broker};
     co_await member.join();
@@ -280,22 +281,22 @@ TEST(ShareReaders, added_partition_starts_at_offset_zero) {
     topic.name = "t";
     topic.count = 2;
     topic.assignments.reset();
-    EXPECT_EQ((co_await broker.ask<CreatePartitionsResponse>(add)).results.at(0).error_code, ErrorCode::none);
+    EXPECT_EQ((co_await broker.send<CreatePartitionsResponse>(add)).results.at(0).error_code, ErrorCode::none);
     co_await member.join();  // until it has the new assignment
     DescribeShareGroupOffsetsRequest describe;
     describe.groups.emplace_back().group_id = "g";
     describe.groups.back().topics.reset();
-    const auto described = (co_await broker.ask<DescribeShareGroupOffsetsResponse>(describe)).groups.at(0);
-    EXPECT_EQ(described.topics.at(0).partitions.at(0).start_offset, share::no_start_offset);
-    EXPECT_EQ(described.topics.at(0).partitions.at(1).start_offset, 0);
+    const auto description = (co_await broker.send<DescribeShareGroupOffsetsResponse>(describe)).groups.at(0);
+    EXPECT_EQ(description.topics.at(0).partitions.at(0).start_offset, share::no_start_offset);
+    EXPECT_EQ(description.topics.at(0).partitions.at(1).start_offset, 0);
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 TEST(ShareReaders, offsets_can_be_reset) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker);
+    co_await configure_from_earliest(broker);
     co_await write(broker, 10);
     Member member{broker};
     co_await member.join();
@@ -306,31 +307,31 @@ TEST(ShareReaders, offsets_can_be_reset) {
     auto& topic = alter.topics.emplace_back();
     topic.topic_name = "t";
     topic.partitions.emplace_back().start_offset = 4;
-    EXPECT_EQ((co_await broker.ask<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::non_empty_group);
+    EXPECT_EQ((co_await broker.send<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::non_empty_group);
     ShareGroupHeartbeatRequest leave;
     leave.group_id = "g";
     leave.member_id = member.id;
     leave.member_epoch = -1;
-    EXPECT_EQ((co_await broker.ask<ShareGroupHeartbeatResponse>(leave)).error_code, ErrorCode::none);
-    EXPECT_EQ((co_await broker.ask<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::none);
+    EXPECT_EQ((co_await broker.send<ShareGroupHeartbeatResponse>(leave)).error_code, ErrorCode::none);
+    EXPECT_EQ((co_await broker.send<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::none);
     DescribeShareGroupOffsetsRequest describe;
     describe.groups.emplace_back().group_id = "g";
     describe.groups.back().topics.reset();
-    const auto described = (co_await broker.ask<DescribeShareGroupOffsetsResponse>(describe)).groups.at(0);
-    EXPECT_EQ(described.topics.at(0).partitions.at(0).start_offset, 4);
-    EXPECT_EQ(described.topics.at(0).partitions.at(0).lag, 6);
+    const auto description = (co_await broker.send<DescribeShareGroupOffsetsResponse>(describe)).groups.at(0);
+    EXPECT_EQ(description.topics.at(0).partitions.at(0).start_offset, 4);
+    EXPECT_EQ(description.topics.at(0).partitions.at(0).lag, 6);
     Member next{broker, "n"};
     co_await next.join();
     EXPECT_THAT(co_await next.fetch(), ElementsAre(ElementsAre(4, 9, 1)));
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 // Kafka would drop the record if the topic were missing.
 TEST(ShareReaders, rejected_records_stay_in_flight_until_dead_lettered) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker, "dlq.t");
+    co_await configure_from_earliest(broker, "dlq.t");
     co_await write(broker, 3);
     Member member{broker};
     co_await member.join();
@@ -342,7 +343,7 @@ TEST(ShareReaders, rejected_records_stay_in_flight_until_dead_lettered) {
       DescribeShareGroupOffsetsRequest describe;
       describe.groups.emplace_back().group_id = "g";
       describe.groups.back().topics.reset();
-      co_return (co_await broker.ask<DescribeShareGroupOffsetsResponse>(describe))
+      co_return (co_await broker.send<DescribeShareGroupOffsetsResponse>(describe))
           .groups.at(0)
           .topics.at(0)
           .partitions.at(0)
@@ -357,29 +358,29 @@ TEST(ShareReaders, rejected_records_stay_in_flight_until_dead_lettered) {
     auto& topic = fetch.topics.emplace_back();
     topic.topic_id = broker.broker().shards.first().image()->find_topic("dlq.t")->id;
     topic.partitions.emplace_back().partition_max_bytes = 1 << 20;
-    const auto response = co_await broker.ask<FetchResponse>(fetch, 13);
-    RecordIterator letters(response.responses.at(0).partitions.at(0).records.bytes);
-    const auto letter = letters.next();
-    EXPECT_TRUE(letter && *letter != nullptr && (*letter)->value);
-    if (!letter || *letter == nullptr) co_return;
+    const auto response = co_await broker.send<FetchResponse>(fetch, 13);
+    RecordIterator dead_letters(response.responses.at(0).partitions.at(0).records.bytes);
+    const auto dead_letter = dead_letters.next();
+    EXPECT_TRUE(dead_letter && *dead_letter != nullptr && (*dead_letter)->value);
+    if (!dead_letter || *dead_letter == nullptr) co_return;
     std::map<std::string, std::string> headers;
-    for (const RecordHeader& header : (*letter)->headers) headers.emplace(header.key, as_text(*header.value));
+    for (const RecordHeader& header : (*dead_letter)->headers) headers.emplace(header.key, as_text(*header.value));
     EXPECT_EQ(headers["__dlq.errors.topic"], "t");
     EXPECT_EQ(headers["__dlq.errors.offset"], "1");
     EXPECT_EQ(headers["__dlq.errors.group"], "g");
-    EXPECT_NEAR((*letter)->timestamp_ms, broker.broker().replicas.wall_clock_ms(), 31'000)
+    EXPECT_NEAR((*dead_letter)->timestamp_ms, broker.broker().replicas.wall_clock_ms(), 31'000)
         << "must not be the source timestamp";
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 // In a single batch, the dead letters would exceed the topic's max.message.bytes.
 TEST(ShareReaders, many_rejected_records_are_each_dead_lettered_once) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await replicas::create(broker, "dlq.t", 1,
                               {{"errors.deadletterqueue.group.enable", "true"}, {"max.message.bytes", "100000"}});
-    co_await begin_at_first(broker, "dlq.t");
+    co_await configure_from_earliest(broker, "dlq.t");
     co_await write(broker, 6'000);
     Member member{broker};
     co_await member.join();
@@ -388,14 +389,14 @@ TEST(ShareReaders, many_rejected_records_are_each_dead_lettered_once) {
     co_await runtime::sleep_ms(1'000);
     EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 6'000);
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 TEST(ShareReaders, oversized_dead_letter_is_compressed) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await replicas::create(broker, "dlq.t", 1, {{"errors.deadletterqueue.group.enable", "true"}});
-    co_await begin_at_first(broker, "dlq.t");
+    co_await configure_from_earliest(broker, "dlq.t");
     co_await write(broker, 1, 1, std::string(1'200'000, 'v'));
     Member member{broker};
     co_await member.join();
@@ -404,35 +405,35 @@ TEST(ShareReaders, oversized_dead_letter_is_compressed) {
     co_await runtime::sleep_ms(1'000);
     EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 1);
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 TEST(ShareReaders, create_no_state_for_a_non_member_during_a_memory_alarm) {
   Machine machine;
-  const server::Story story = [&machine](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [&machine](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker);
+    co_await configure_from_earliest(broker);
     co_await write(broker, 1);
     machine.node.memory_alarm = AlarmLevel::no_new_ids;
-    Member stranger{broker};
-    EXPECT_THAT(co_await stranger.fetch(5'000), IsEmpty());
+    Member non_member{broker};
+    EXPECT_THAT(co_await non_member.fetch(5'000), IsEmpty());
     machine.node.memory_alarm = AlarmLevel::none;
-    EXPECT_THAT(co_await stranger.fetch(5'000), ElementsAre(ElementsAre(0, 0, 1)));
+    EXPECT_THAT(co_await non_member.fetch(5'000), ElementsAre(ElementsAre(0, 0, 1)));
   };
-  machine.run(story, few_partitions);
+  machine.run(scenario, few_partitions);
 }
 
 TEST(ShareReaders, disabling_the_dead_letter_queue_unblocks_pending_records) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker, "dlq.t");
+    co_await configure_from_earliest(broker, "dlq.t");
     co_await write(broker, 3);
     Member member{broker};
     co_await member.join();
     EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 2, 1)));
     EXPECT_EQ(co_await member.acknowledge(0, 2, reject), ErrorCode::none);
     co_await runtime::sleep_ms(1'000);
-    EXPECT_EQ((co_await broker.broker().share_readers.describe()).at(0).samples.at(0).value, 3);
+    EXPECT_EQ((co_await broker.broker().share_readers.collect_metrics()).at(0).samples.at(0).value, 3);
     IncrementalAlterConfigsRequest request;
     auto& group = request.resources.emplace_back();
     group.resource_type = 32;
@@ -440,18 +441,18 @@ TEST(ShareReaders, disabling_the_dead_letter_queue_unblocks_pending_records) {
     auto& setting = group.configs.emplace_back();
     setting.name = "errors.deadletterqueue.topic.name";
     setting.config_operation = 1;  // delete
-    (void)co_await broker.ask<IncrementalAlterConfigsResponse>(request);
+    (void)co_await broker.send<IncrementalAlterConfigsResponse>(request);
     co_await runtime::sleep_ms(31'000);
-    EXPECT_EQ((co_await broker.broker().share_readers.describe()).at(0).samples.at(0).value, 0);
+    EXPECT_EQ((co_await broker.broker().share_readers.collect_metrics()).at(0).samples.at(0).value, 0);
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 // The connection closes while its request is being served.
 TEST(ShareReaders, closed_connection_holds_no_locks) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker);
+    co_await configure_from_earliest(broker);
     Member member{broker};
     co_await member.join();
     co_await write(broker, 10);
@@ -464,18 +465,18 @@ TEST(ShareReaders, closed_connection_holds_no_locks) {
     co_await other.join();
     EXPECT_THAT(co_await other.fetch(5'000), ElementsAre(ElementsAre(0, 9, testing::_)));
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 // Accepted records are never redelivered, and all other records are.
 TEST(ShareReaders, records_and_acknowledgements_survive_a_power_loss) {
   for (const int64_t delay_us : {0, 100, 1000}) {
     Machine machine;
-    bool now = false;
+    bool should_crash = false;
     int64_t accepted = -1;
-    const server::Story before = [&now, &accepted, delay_us](TestBroker& broker) -> task<void> {
+    const server::Scenario before = [&should_crash, &accepted, delay_us](TestBroker& broker) -> task<void> {
       co_await replicas::create(broker, "t", 1);
-      co_await begin_at_first(broker);
+      co_await configure_from_earliest(broker);
       co_await write(broker, 100);
       Member member{broker};
       co_await member.join();
@@ -486,10 +487,10 @@ TEST(ShareReaders, records_and_acknowledgements_survive_a_power_loss) {
       }
       runtime::Signal never;
       (void)co_await never.wait_until(runtime::Shard::current().now_us() + delay_us);
-      now = true;
+      should_crash = true;
       co_await runtime::sleep_ms(100'000);
     };
-    machine.run_and_crash(before, now, few_partitions);
+    machine.run_and_crash(before, should_crash, few_partitions);
     machine.run(
         [&accepted](TestBroker& broker) -> task<void> {
           Member member{broker, "n"};
@@ -504,20 +505,20 @@ TEST(ShareReaders, records_and_acknowledgements_survive_a_power_loss) {
 // records.
 TEST(ShareReaders, pending_dead_letters_are_written_after_a_restart_without_members) {
   Machine machine;
-  bool now = false;
+  bool should_crash = false;
   machine.run_and_crash(
-      [&now](TestBroker& broker) -> task<void> {
+      [&should_crash](TestBroker& broker) -> task<void> {
         co_await replicas::create(broker, "t", 1);
-        co_await begin_at_first(broker, "dlq.t");
+        co_await configure_from_earliest(broker, "dlq.t");
         co_await write(broker, 3);
         Member member{broker};
         co_await member.join();
         EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 2, 1)));
         EXPECT_EQ(co_await member.acknowledge(0, 2, reject), ErrorCode::none);
-        now = true;
+        should_crash = true;
         co_await runtime::sleep_ms(100'000);
       },
-      now, few_partitions);
+      should_crash, few_partitions);
   std::vector<std::string> creates_topics = few_partitions;
   creates_topics.emplace_back("errors.deadletterqueue.auto.create.topics.enable=true");
   machine.run(
@@ -529,9 +530,9 @@ TEST(ShareReaders, pending_dead_letters_are_written_after_a_restart_without_memb
 }
 
 TEST(ShareReaders, deleted_record_no_longer_blocks_its_key) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
-    co_await begin_at_first(broker, "", "key");
+    co_await configure_from_earliest(broker, "", "key");
     co_await write(broker, 3, 1);
     Member member{broker};
     co_await member.join();
@@ -541,21 +542,21 @@ TEST(ShareReaders, deleted_record_no_longer_blocks_its_key) {
     auto& topic = request.topics.emplace_back();
     topic.name = "t";
     topic.partitions.emplace_back().offset = 1;
-    (void)co_await broker.ask<DeleteRecordsResponse>(request);
+    (void)co_await broker.send<DeleteRecordsResponse>(request);
     EXPECT_THAT(co_await member.fetch(1'000), ElementsAre(ElementsAre(1, 1, 1)));
   };
-  server::with_broker(story, 2, few_partitions);
+  server::with_broker(scenario, 2, few_partitions);
 }
 
 // 100 keys with ten records each. Records acquired at the time of the power loss are redelivered before later records
 // with the same key.
 TEST(ShareReaders, key_order_survives_a_power_loss) {
   Machine machine;
-  bool now = false;
+  bool should_crash = false;
   machine.run_and_crash(
-      [&now](TestBroker& broker) -> task<void> {
+      [&should_crash](TestBroker& broker) -> task<void> {
         co_await replicas::create(broker, "t", 1);
-        co_await begin_at_first(broker, "", "key");
+        co_await configure_from_earliest(broker, "", "key");
         co_await write(broker, 1'000, 100);
         Member member{broker};
         co_await member.join();
@@ -565,10 +566,10 @@ TEST(ShareReaders, key_order_survives_a_power_loss) {
         EXPECT_EQ(co_await member.acknowledge(145, 149, accept), ErrorCode::none);
         EXPECT_EQ(co_await member.acknowledge(0, 0, release), ErrorCode::none);
         EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 0, 2), ElementsAre(245, 249, 1)));
-        now = true;
+        should_crash = true;
         co_await runtime::sleep_ms(100'000);
       },
-      now, few_partitions);
+      should_crash, few_partitions);
   machine.run(
       [](TestBroker& broker) -> task<void> {
         Member member{broker, "n"};

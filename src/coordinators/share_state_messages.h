@@ -14,12 +14,12 @@ namespace moldau::coordinators {
 // --- per-partition requests ---
 
 inline share::StateRequest state_request(share::StateKey key,
-                                         const protocol::InitializeShareGroupStateRequest::PartitionData& asked) {
-  return share::InitializeState{std::move(key), asked.state_epoch, asked.start_offset};
+                                         const protocol::InitializeShareGroupStateRequest::PartitionData& data) {
+  return share::InitializeState{std::move(key), data.state_epoch, data.start_offset};
 }
 inline share::StateRequest state_request(share::StateKey key,
-                                         const protocol::ReadShareGroupStateRequest::PartitionData& asked) {
-  return share::ReadState{std::move(key), asked.leader_epoch};
+                                         const protocol::ReadShareGroupStateRequest::PartitionData& data) {
+  return share::ReadState{std::move(key), data.leader_epoch};
 }
 inline share::StateRequest state_request(share::StateKey key,
                                          const protocol::DeleteShareGroupStateRequest::PartitionData&) {
@@ -30,18 +30,18 @@ inline share::StateRequest state_request(share::StateKey key,
   return share::SummarizeState{std::move(key)};
 }
 inline share::StateRequest state_request(share::StateKey key,
-                                         const protocol::WriteShareGroupStateRequest::PartitionData& asked) {
-  share::WriteState write{.key = std::move(key), .state_epoch = asked.state_epoch, .update = {}};
-  write.update.leader_epoch = asked.leader_epoch;
-  write.update.start_offset = asked.start_offset;
-  write.update.delivery_complete_count = asked.delivery_complete_count;
-  write.update.batches = share::batches_in(asked);
+                                         const protocol::WriteShareGroupStateRequest::PartitionData& data) {
+  share::WriteState write{.key = std::move(key), .state_epoch = data.state_epoch, .update = {}};
+  write.update.leader_epoch = data.leader_epoch;
+  write.update.start_offset = data.start_offset;
+  write.update.delivery_complete_count = data.delivery_complete_count;
+  write.update.batches = share::batches_in(data);
   return write;
 }
 
 // Builds a request for one share-partition. `fill` sets the partition's fields.
 template <class Request, class Fill>
-Request message_about(const share::StateKey& key, Fill fill) {
+Request make_state_message(const share::StateKey& key, Fill fill) {
   Request request;
   request.group_id = key.group;
   auto& topic = request.topics.emplace_back();
@@ -55,13 +55,14 @@ Request message_about(const share::StateKey& key, Fill fill) {
 // --- per-partition results: each response type has a subset of these fields ---
 
 template <class Result>
-void put_answer(Result& result, const share::StateAnswer& answer) {
-  result.error_code = answer.error;
-  if (answer.error != protocol::ErrorCode::none) {
-    result.error_message = answer.message.empty() ? std::string(protocol::error_message(answer.error)) : answer.message;
+void fill_partition_result(Result& result, const share::StateResult& outcome) {
+  result.error_code = outcome.error;
+  if (outcome.error != protocol::ErrorCode::none) {
+    result.error_message =
+        outcome.message.empty() ? std::string(protocol::error_message(outcome.error)) : outcome.message;
     return;
   }
-  const share::GroupState& state = answer.state;
+  const share::GroupState& state = outcome.state;
   if constexpr (requires { result.start_offset; }) {
     result.state_epoch = state.state_epoch;
     result.start_offset = state.start_offset;
@@ -74,23 +75,23 @@ void put_answer(Result& result, const share::StateAnswer& answer) {
 }
 
 template <class Response>
-share::StateAnswer answer_of(const Response& response) {
+share::StateResult state_result_of(const Response& response) {
   if (response.results.size() != 1 || response.results.front().partitions.size() != 1)
     return {.error = protocol::ErrorCode::unknown_server_error,
             .message = "expected exactly one partition in the response",
             .state = {}};
   const auto& result = response.results.front().partitions.front();
-  share::StateAnswer answer{.error = result.error_code, .message = result.error_message.value_or(""), .state = {}};
+  share::StateResult outcome{.error = result.error_code, .message = result.error_message.value_or(""), .state = {}};
   if constexpr (requires { result.start_offset; }) {
-    answer.state.state_epoch = result.state_epoch;
-    answer.state.start_offset = result.start_offset;
+    outcome.state.state_epoch = result.state_epoch;
+    outcome.state.start_offset = result.start_offset;
   }
   if constexpr (requires { result.delivery_complete_count; }) {
-    answer.state.leader_epoch = result.leader_epoch;
-    answer.state.delivery_complete_count = result.delivery_complete_count;
+    outcome.state.leader_epoch = result.leader_epoch;
+    outcome.state.delivery_complete_count = result.delivery_complete_count;
   }
-  if constexpr (requires { result.state_batches; }) answer.state.batches = share::batches_in(result);
-  return answer;
+  if constexpr (requires { result.state_batches; }) outcome.state.batches = share::batches_in(result);
+  return outcome;
 }
 
 }  // namespace moldau::coordinators

@@ -17,10 +17,10 @@ using replicas::ReplicaShard;
 using runtime::task;
 using transactions::Markers;
 using transactions::Partitions;
-using TransactionAnswer = TransactionCoordinators::Hosts::Answer;
+using TransactionResponse = TransactionCoordinators::Hosts::Result;
 
-static constexpr int64_t marker_retry_ms = 50;
-static constexpr int64_t marker_complaint_ms = 10'000;
+static constexpr int64_t marker_retry_backoff_ms = 50;
+static constexpr int64_t marker_warning_delay_ms = 10'000;
 
 static EpochAppends::Batch encode_transactions(const transactions::Append& append, int64_t now_ms) {
   return {append.id, batch_of_records(append.records, now_ms), {}};
@@ -30,13 +30,13 @@ static transactions::TransactionsConfig machine_config(const metadata::Transacti
   return {.abort_interval_ms = from.transaction_abort_timed_out_cleanup_interval_ms,
           .expiration_ms = from.transactional_id_expiration_ms,
           .expiration_interval_ms = from.transaction_remove_expired_cleanup_interval_ms,
-          .longest_wait_ms = from.add_partitions_retry_backoff_max_ms};
+          .max_add_partitions_wait_ms = from.add_partitions_retry_backoff_max_ms};
 }
 
-TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& elsewhere,
+TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& remote_verifier,
                                                  Services services, client::ConnectionOptions options)
     : replicas_(replicas),
-      elsewhere_(elsewhere),
+      remote_verifier_(remote_verifier),
       services_(std::move(services)),
       hosts_(replicas, protocol::transaction_state_topic),
       peers_(replicas, std::move(options)),
@@ -49,16 +49,16 @@ TransactionCoordinators::~TransactionCoordinators() = default;
 task<void> TransactionCoordinators::became_leader(ReplicaShard& shard, Partition& partition) {
   if (partition.topic() != protocol::transaction_state_topic || is_stopped_) return runtime::ready();
   const auto level = [&shard] { return shard.image->feature_level("transaction.version"); };
-  const auto make = [this, level] {
+  const auto factory = [this, level] {
     return transactions::Coordinator(machine_config(replicas_.config.transactions), level);
   };
   const auto perform = [this, index = partition.index(),
                         epoch = LeaderEpoch(partition.leader_epoch())](transactions::Output& output) {
     for (Markers& markers : output.markers)
-      sending_.of(runtime::Shard::current()).spawn(write_all(index, epoch, std::move(markers)));
+      sending_.of(runtime::Shard::current()).spawn(write_all_markers(index, epoch, std::move(markers)));
   };
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
-                                             replicas_.config.network.request_timeout_ms, encode_transactions, make,
+                                             replicas_.config.network.request_timeout_ms, encode_transactions, factory,
                                              perform));
   return runtime::ready();
 }
@@ -77,9 +77,9 @@ task<void> TransactionCoordinators::stop() {
 // --- requests ---
 
 // Whether this response is a fatal error for the producer.
-static bool is_fatal(const TransactionAnswer& answer) {
-  if (!answer) return false;
-  const ErrorCode error = std::get<transactions::Answer>(*answer).error;
+static bool is_fatal(const TransactionResponse& response) {
+  if (!response) return false;
+  const ErrorCode error = std::get<transactions::TransactionResult>(*response).error;
   return error == ErrorCode::producer_fenced || error == ErrorCode::invalid_txn_state ||
          error == ErrorCode::invalid_producer_id_mapping;
 }
@@ -87,20 +87,20 @@ static bool is_fatal(const TransactionAnswer& answer) {
 // With KIP-890, partition leaders add partitions to a transaction, and they may learn of a new coordinator before the
 // old coordinator and the client do. The old coordinator then sees EndTxn for a transaction that never started. So
 // confirm leadership before failing EndTxn with a fatal error.
-task<TransactionAnswer> TransactionCoordinators::ask_here(int32_t index, transactions::Call call,
-                                                          transactions::Request request) {
+task<TransactionResponse> TransactionCoordinators::submit_local(int32_t index, transactions::Call call,
+                                                                transactions::Request request) {
   Hosts::Host* const host = hosts_.find(index);
   if (host == nullptr || !std::holds_alternative<transactions::EndTransaction>(request))
-    co_return co_await hosts_.ask_here(index, call, std::move(request));
+    co_return co_await hosts_.submit_local(index, call, std::move(request));
   const auto partition = host->partition().shared_from_this();
   const LeaderEpoch epoch(partition->leader_epoch());
-  TransactionAnswer answer = co_await hosts_.ask_here(index, call, std::move(request));
-  if (is_fatal(answer) && !(co_await partition->is_leader_beyond_doubt() && partition->leads(epoch)))
+  TransactionResponse response = co_await hosts_.submit_local(index, call, std::move(request));
+  if (is_fatal(response) && !(co_await partition->confirm_leadership() && partition->is_leader_in(epoch)))
     co_return fail(ErrorCode::not_coordinator);
-  co_return answer;
+  co_return response;
 }
 
-task<TransactionAnswer> TransactionCoordinators::ask_for(std::string transactional_id, transactions::Request request) {
+task<TransactionResponse> TransactionCoordinators::route(std::string transactional_id, transactions::Request request) {
   const AlarmLevel alarm = replicas_.environment.memory_alarm();
   if (std::holds_alternative<transactions::AddPartitions>(request) && alarm == AlarmLevel::no_growth)
     co_return fail(ErrorCode::coordinator_load_in_progress);
@@ -108,41 +108,42 @@ task<TransactionAnswer> TransactionCoordinators::ask_for(std::string transaction
   while (true) {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
     const int32_t index = coordinator_partition_of(*image, protocol::transaction_state_topic, transactional_id);
-    TransactionAnswer answer = co_await hosts_.at_home(*image, index, [&] { return ask_here(index, call, request); });
-    const auto* outcome = answer ? std::get_if<transactions::Answer>(&*answer) : nullptr;
-    if (outcome == nullptr || !outcome->needs_producer_id) co_return answer;
+    TransactionResponse response =
+        co_await hosts_.on_owning_shard(*image, index, [&] { return submit_local(index, call, request); });
+    const auto* outcome = response ? std::get_if<transactions::TransactionResult>(&*response) : nullptr;
+    if (outcome == nullptr || !outcome->needs_producer_id) co_return response;
     if (std::holds_alternative<transactions::InitProducer>(request) && alarm >= AlarmLevel::no_new_ids)
       co_return fail(ErrorCode::coordinator_load_in_progress);  // every client retries
-    MOLDAU_CO_TRY(call.fresh_id, co_await services_.new_producer_id());
+    MOLDAU_CO_TRY(call.new_producer_id, co_await services_.new_producer_id());
   }
 }
 
-task<TransactionAnswer> TransactionCoordinators::ask([[maybe_unused]] security::Authorized access,
-                                                     std::string transactional_id, transactions::Request request) {
-  return ask_for(std::move(transactional_id), std::move(request));
+task<TransactionResponse> TransactionCoordinators::submit([[maybe_unused]] security::Authorized access,
+                                                          std::string transactional_id, transactions::Request request) {
+  return route(std::move(transactional_id), std::move(request));
 }
 
-task<ErrorCode> TransactionCoordinators::list(Hosts::TakePage take) {
-  return hosts_.list(transactions::List{}, std::move(take));
+task<ErrorCode> TransactionCoordinators::list(Hosts::PageHandler on_page) {
+  return hosts_.list(transactions::List{}, std::move(on_page));
 }
 
-task<ErrorCode> TransactionCoordinators::verify(Participation asked) {
+task<ErrorCode> TransactionCoordinators::verify(Participation participation) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   const metadata::Broker* coordinator =
-      coordinator_of(*image, protocol::transaction_state_topic, asked.transactional_id);
+      coordinator_of(*image, protocol::transaction_state_topic, participation.transactional_id);
   if (coordinator == nullptr || coordinator->id != replicas_.config.node_id.value())
-    co_return co_await elsewhere_.verify(std::move(asked));
-  const transactions::Producer producer{asked.producer_id, asked.producer_epoch};
-  const Partitions partitions{{asked.topic, asked.partition}};
-  transactions::Request request = transactions::VerifyPartitions{asked.transactional_id, producer, partitions};
-  if (asked.client == TransactionSupport::adds_partition)
-    request = transactions::AddPartitions{asked.transactional_id, producer, partitions,
+    co_return co_await remote_verifier_.verify(std::move(participation));
+  const transactions::Producer producer{participation.producer_id, participation.producer_epoch};
+  const Partitions partitions{{participation.topic, participation.partition}};
+  transactions::Request request = transactions::VerifyPartitions{participation.transactional_id, producer, partitions};
+  if (participation.client == TransactionSupport::adds_partition)
+    request = transactions::AddPartitions{participation.transactional_id, producer, partitions,
                                           transactions::version_with_epoch_bump};
-  const TransactionAnswer answer = co_await ask_for(asked.transactional_id, std::move(request));
-  if (!answer) co_return answer.error();
-  const auto& outcome = std::get<transactions::Answer>(*answer);
-  co_return verdict_for_client(outcome.missing.empty() ? outcome.error : ErrorCode::transaction_abortable,
-                               asked.client);
+  const TransactionResponse response = co_await route(participation.transactional_id, std::move(request));
+  if (!response) co_return response.error();
+  const auto& outcome = std::get<transactions::TransactionResult>(*response);
+  co_return error_for_client(outcome.missing.empty() ? outcome.error : ErrorCode::transaction_abortable,
+                             participation.client);
 }
 
 // --- markers ---
@@ -152,19 +153,20 @@ static WriteTxnMarkersRequest request_for(const Markers& markers, const Partitio
   auto& marker = request.markers.emplace_back();
   marker.producer_id = markers.producer.id.value();
   marker.producer_epoch = markers.producer.epoch.value();
-  marker.transaction_result = markers.commits;
+  marker.transaction_result = markers.is_commit;
   // Partition leaders use the coordinator epoch to fence late markers from a deposed coordinator (KIP-98).
   marker.coordinator_epoch = epoch.value();
   marker.transaction_version = markers.version;
-  for (const transactions::TopicPartition& one : partitions) {
-    if (marker.topics.empty() || marker.topics.back().name != one.topic) marker.topics.emplace_back().name = one.topic;
-    marker.topics.back().partition_indexes.push_back(one.partition);
+  for (const transactions::TopicPartition& topic_partition : partitions) {
+    if (marker.topics.empty() || marker.topics.back().name != topic_partition.topic)
+      marker.topics.emplace_back().name = topic_partition.topic;
+    marker.topics.back().partition_indexes.push_back(topic_partition.partition);
   }
   return request;
 }
 
 // Whether the marker for this partition needs no retry.
-static bool is_settled(ErrorCode error) {
+static bool is_marker_done(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
     case ErrorCode::invalid_producer_epoch:  // a newer producer epoch has already ended the transaction there
@@ -178,63 +180,64 @@ static bool is_settled(ErrorCode error) {
 
 // Retries until all markers are written or another coordinator takes over. `partition` is the __transaction_state
 // partition.
-task<void> TransactionCoordinators::write_all(int32_t partition, LeaderEpoch epoch, Markers markers) {
-  const int64_t since_us = runtime::Shard::current().now_us();
-  bool has_complained = false;
+task<void> TransactionCoordinators::write_all_markers(int32_t partition, LeaderEpoch epoch, Markers markers) {
+  const int64_t start_us = runtime::Shard::current().now_us();
+  bool has_warned = false;
   while (!markers.partitions.empty() && !is_stopped_) {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
     std::map<int32_t, Partitions> by_leader;
-    Written written;
-    for (const transactions::TopicPartition& one : markers.partitions) {
-      const metadata::Topic* topic = image->find_topic(one.topic);
-      const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(one.partition);
-      if (described == nullptr)
-        written.insert(one);  // the topic was deleted
-      else if (described->leader >= 0)
-        by_leader[described->leader].insert(one);
+    CompletedPartitions written;
+    for (const transactions::TopicPartition& topic_partition : markers.partitions) {
+      const metadata::Topic* topic = image->find_topic(topic_partition.topic);
+      const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(topic_partition.partition);
+      if (state == nullptr)
+        written.insert(topic_partition);  // the topic was deleted
+      else if (state->leader >= 0)
+        by_leader[state->leader].insert(topic_partition);
     }
     runtime::Scope leaders;
     for (const auto& [leader, partitions] : by_leader)
-      leaders.spawn(write_at(leader, request_for(markers, partitions, epoch), written));
+      leaders.spawn(write_markers_to(leader, request_for(markers, partitions, epoch), written));
     co_await leaders.join();
 
     Hosts::Host* const host = hosts_.find(partition);
     if (host == nullptr || host->partition().leader_epoch() != epoch.value()) co_return;
     if (!written.empty()) {
-      for (const transactions::TopicPartition& one : written) markers.partitions.erase(one);
+      for (const transactions::TopicPartition& topic_partition : written) markers.partitions.erase(topic_partition);
       host->handle([id = markers.transactional_id, producer = markers.producer, written](
                        transactions::Coordinator& coordinator, int64_t now_ms) {
         return coordinator.on_markers_written(id, producer, written, now_ms);
       });
     }
     if (markers.partitions.empty()) co_return;
-    const bool is_late = runtime::Shard::current().now_us() - since_us > marker_complaint_ms * 1000;
-    if (is_late && !std::exchange(has_complained, true))
+    const bool is_late = runtime::Shard::current().now_us() - start_us > marker_warning_delay_ms * 1000;
+    if (is_late && !std::exchange(has_warned, true))
       log_warning(
           "cannot complete the transaction of transactional id '{}' yet: cannot write markers to {}-{} and {} more "
           "partitions",
           markers.transactional_id, markers.partitions.begin()->topic, markers.partitions.begin()->partition,
           markers.partitions.size() - 1);
-    co_await runtime::sleep_ms(marker_retry_ms);
+    co_await runtime::sleep_ms(marker_retry_backoff_ms);
   }
 }
 
 // Adds the partitions that need no retry to `written`.
-task<void> TransactionCoordinators::write_at(int32_t leader, WriteTxnMarkersRequest request, Written& written) {
+task<void> TransactionCoordinators::write_markers_to(int32_t leader, WriteTxnMarkersRequest request,
+                                                     CompletedPartitions& written) {
   const auto response = co_await send(leader, std::move(request));
   if (!response) co_return;
   for (const auto& marker : response->markers)
     for (const auto& topic : marker.topics)
       for (const auto& partition : topic.partitions) {
-        peers_.note_result(leader, partition.error_code);
-        if (is_settled(partition.error_code)) written.insert({topic.name, partition.partition_index});
+        peers_.record_result(leader, partition.error_code);
+        if (is_marker_done(partition.error_code)) written.insert({topic.name, partition.partition_index});
       }
 }
 
 task<result<WriteTxnMarkersResponse, std::string>> TransactionCoordinators::send(int32_t leader,
                                                                                  WriteTxnMarkersRequest request) {
   if (leader == replicas_.config.node_id.value()) co_return co_await services_.write_markers(std::move(request));
-  co_return co_await peers_.ask<WriteTxnMarkersResponse>(leader, std::move(request));
+  co_return co_await peers_.send<WriteTxnMarkersResponse>(leader, std::move(request));
 }
 
 }  // namespace moldau::coordinators

@@ -31,7 +31,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   };
 
   // `remote_verifier` verifies transactions that other brokers coordinate. Both references must outlive this object.
-  TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& elsewhere, Services services,
+  TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& remote_verifier, Services services,
                           client::ConnectionOptions options);
   ~TransactionCoordinators() override;
 
@@ -41,10 +41,10 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
 
   // Submits a request to the coordinator of a transactional id that `access` covers. Fails with NOT_COORDINATOR if the
   // coordinator is not local.
-  [[nodiscard]] runtime::task<Hosts::Answer> ask(security::Authorized access, std::string transactional_id,
-                                                 transactions::Request request);
+  [[nodiscard]] runtime::task<Hosts::Result> submit(security::Authorized access, std::string transactional_id,
+                                                    transactions::Request request);
   // See CoordinatorHosts::list. The caller must filter out unauthorized transactional ids.
-  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::TakePage take);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::PageHandler on_page);
 
   [[nodiscard]] runtime::task<protocol::ErrorCode> verify(Participation participation) override;
 
@@ -52,18 +52,19 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
-  using Written = transactions::Partitions;
+  using CompletedPartitions = transactions::Partitions;
 
-  [[nodiscard]] runtime::task<Hosts::Answer> ask_here(int32_t index, transactions::Call call,
-                                                      transactions::Request request);
-  [[nodiscard]] runtime::task<Hosts::Answer> ask_for(std::string transactional_id, transactions::Request request);
-  runtime::task<void> write_all(int32_t partition, LeaderEpoch epoch, transactions::Markers markers);
-  runtime::task<void> write_at(int32_t leader, protocol::WriteTxnMarkersRequest request, Written& written);
+  [[nodiscard]] runtime::task<Hosts::Result> submit_local(int32_t index, transactions::Call call,
+                                                          transactions::Request request);
+  [[nodiscard]] runtime::task<Hosts::Result> route(std::string transactional_id, transactions::Request request);
+  runtime::task<void> write_all_markers(int32_t partition, LeaderEpoch epoch, transactions::Markers markers);
+  runtime::task<void> write_markers_to(int32_t leader, protocol::WriteTxnMarkersRequest request,
+                                       CompletedPartitions& written);
   runtime::task<result<protocol::WriteTxnMarkersResponse, std::string>> send(int32_t leader,
                                                                              protocol::WriteTxnMarkersRequest request);
 
   replicas::Replicas& replicas_;
-  TransactionVerifier& elsewhere_;
+  TransactionVerifier& remote_verifier_;
   Services services_;
   Hosts hosts_;
   PeerConnections peers_;

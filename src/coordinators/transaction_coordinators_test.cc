@@ -41,7 +41,7 @@ const std::vector<std::string> settings = {"transaction.state.log.num.partitions
 struct Client {
   TestBroker& broker;
   std::string id;
-  bool is_new = true;
+  bool is_v2 = true;
   int64_t producer_id = -1;
   int16_t epoch = -1;
   std::map<int32_t, int32_t> sequences{};  // by partition
@@ -50,7 +50,7 @@ struct Client {
     FindCoordinatorRequest request;
     request.key_type = 1;
     request.coordinator_keys = {id};
-    co_return (co_await broker.ask<FindCoordinatorResponse>(request)).coordinators.at(0).error_code;
+    co_return (co_await broker.send<FindCoordinatorResponse>(request)).coordinators.at(0).error_code;
   }
   task<ErrorCode> init(int32_t timeout_ms = 60'000) {
     InitProducerIdRequest request;
@@ -58,7 +58,7 @@ struct Client {
     request.transaction_timeout_ms = timeout_ms;
     InitProducerIdResponse response;
     do {
-      response = co_await broker.ask<InitProducerIdResponse>(request, 5);
+      response = co_await broker.send<InitProducerIdResponse>(request, 5);
       co_await runtime::sleep_ms(20);
     } while (response.error_code == ErrorCode::concurrent_transactions ||
              response.error_code == ErrorCode::coordinator_load_in_progress);
@@ -75,7 +75,7 @@ struct Client {
     auto& topic = request.v3_and_below_topics.emplace_back();
     topic.name = "t";
     topic.partitions = {partition};
-    const auto response = co_await broker.ask<AddPartitionsToTxnResponse>(request, 3);
+    const auto response = co_await broker.send<AddPartitionsToTxnResponse>(request, 3);
     co_return response.results_by_topic_v3_and_below.at(0).results_by_partition.at(0).partition_error_code;
   }
   task<ErrorCode> produce(int32_t partition) {
@@ -94,19 +94,19 @@ struct Client {
     auto& data = topic.partition_data.emplace_back();
     data.index = partition;
     data.records = Records(batch);
-    const auto response = co_await broker.ask<ProduceResponse>(request, is_new ? 12 : 11);
+    const auto response = co_await broker.send<ProduceResponse>(request, is_v2 ? 12 : 11);
     const ErrorCode error = response.responses.at(0).partition_responses.at(0).error_code;
     if (error == ErrorCode::none) ++sequences[partition];
     co_return error;
   }
-  task<ErrorCode> end(bool commits) {
+  task<ErrorCode> end(bool is_commit) {
     EndTxnRequest request;
     request.transactional_id = id;
     request.producer_id = producer_id;
     request.producer_epoch = epoch;
-    request.committed = commits;
-    const auto response = co_await broker.ask<EndTxnResponse>(request, is_new ? 5 : 4);
-    if (is_new && response.error_code == ErrorCode::none) {
+    request.committed = is_commit;
+    const auto response = co_await broker.send<EndTxnResponse>(request, is_v2 ? 5 : 4);
+    if (is_v2 && response.error_code == ErrorCode::none) {
       producer_id = response.producer_id;
       epoch = response.producer_epoch;
       sequences.clear();
@@ -121,15 +121,15 @@ task<void> make_topic(TestBroker& broker) {
   topic.name = "t";
   topic.num_partitions = 2;
   topic.replication_factor = 1;
-  EXPECT_EQ((co_await broker.ask<CreateTopicsResponse>(request)).topics.at(0).error_code, ErrorCode::none);
+  EXPECT_EQ((co_await broker.send<CreateTopicsResponse>(request)).topics.at(0).error_code, ErrorCode::none);
 }
 
 // Waits for the last stable offset to reach `expected`, because markers are written after the EndTxn response. Returns
 // the last stable offset.
-task<int64_t> stable_end(TestBroker& broker, int32_t partition, int64_t expected) {
+task<int64_t> await_last_stable_offset(TestBroker& broker, int32_t partition, int64_t expected) {
   int64_t end = -1;
   for (int tries = 0; end != expected && tries < 200; ++tries) {
-    end = co_await broker::stable_end(broker, "t", partition);
+    end = co_await broker::fetch_last_stable_offset(broker, "t", partition);
     co_await runtime::sleep_ms(10);
   }
   co_return end;
@@ -138,48 +138,50 @@ task<int64_t> stable_end(TestBroker& broker, int32_t partition, int64_t expected
 task<std::string> state_of(TestBroker& broker, std::string id) {
   DescribeTransactionsRequest request;
   request.transactional_ids = {std::move(id)};
-  co_return (co_await broker.ask<DescribeTransactionsResponse>(request)).transaction_states.at(0).transaction_state;
+  co_return (co_await broker.send<DescribeTransactionsResponse>(request)).transaction_states.at(0).transaction_state;
 }
 
-task<void> whole_transactions(TestBroker& broker, bool is_new) {
+task<void> run_full_transactions(TestBroker& broker, bool is_v2) {
   co_await make_topic(broker);
-  Client client{broker, "tx", is_new};
+  Client client{broker, "tx", is_v2};
   EXPECT_EQ(co_await client.find_coordinator(), ErrorCode::none);
   EXPECT_EQ(co_await client.init(), ErrorCode::none);
-  for (const bool commits : {true, false}) {
+  for (const bool is_commit : {true, false}) {
     for (const int32_t partition : {0, 1}) {
-      if (!is_new) {
+      if (!is_v2) {
         EXPECT_NE(co_await client.produce(partition), ErrorCode::none) << "the partition was not added";
         while (co_await client.add(partition) == ErrorCode::concurrent_transactions) co_await runtime::sleep_ms(10);
       }
-      EXPECT_EQ(co_await client.produce(partition), ErrorCode::none) << commits << " " << partition;
+      EXPECT_EQ(co_await client.produce(partition), ErrorCode::none) << is_commit << " " << partition;
     }
     EXPECT_EQ(co_await state_of(broker, "tx"), "Ongoing");
-    EXPECT_EQ(co_await stable_end(broker, 0, commits ? 0 : 2), commits ? 0 : 2);
-    EXPECT_EQ(co_await client.end(commits), ErrorCode::none);
-    EXPECT_EQ(co_await stable_end(broker, 0, commits ? 2 : 4), commits ? 2 : 4) << "each has a record and a marker";
-    EXPECT_EQ(co_await stable_end(broker, 1, commits ? 2 : 4), commits ? 2 : 4);
+    EXPECT_EQ(co_await await_last_stable_offset(broker, 0, is_commit ? 0 : 2), is_commit ? 0 : 2);
+    EXPECT_EQ(co_await client.end(is_commit), ErrorCode::none);
+    EXPECT_EQ(co_await await_last_stable_offset(broker, 0, is_commit ? 2 : 4), is_commit ? 2 : 4)
+        << "each has a record and a marker";
+    EXPECT_EQ(co_await await_last_stable_offset(broker, 1, is_commit ? 2 : 4), is_commit ? 2 : 4);
   }
   EXPECT_EQ(co_await state_of(broker, "tx"), "CompleteAbort");
   ListTransactionsRequest request;
   request.transactional_id_pattern = "t.";
-  EXPECT_EQ((co_await broker.ask<ListTransactionsResponse>(request)).transaction_states.size(), 1u);
+  EXPECT_EQ((co_await broker.send<ListTransactionsResponse>(request)).transaction_states.size(), 1u);
   request.transactional_id_pattern = "t";
-  EXPECT_TRUE((co_await broker.ask<ListTransactionsResponse>(request)).transaction_states.empty());
+  EXPECT_TRUE((co_await broker.send<ListTransactionsResponse>(request)).transaction_states.empty());
   request.transactional_id_pattern = "(";
-  EXPECT_EQ((co_await broker.ask<ListTransactionsResponse>(request)).error_code, ErrorCode::invalid_regular_expression);
+  EXPECT_EQ((co_await broker.send<ListTransactionsResponse>(request)).error_code,
+            ErrorCode::invalid_regular_expression);
 }
 
 TEST(TransactionCoordinators, run_transactions_for_new_and_old_clients) {
-  for (const bool is_new : {true, false}) {
-    SCOPED_TRACE(is_new ? "new" : "old");
-    server::with_broker([is_new](TestBroker& broker) { return whole_transactions(broker, is_new); }, 2, settings);
+  for (const bool is_v2 : {true, false}) {
+    SCOPED_TRACE(is_v2 ? "new" : "old");
+    server::with_broker([is_v2](TestBroker& broker) { return run_full_transactions(broker, is_v2); }, 2, settings);
   }
 }
 
 // The first batch of a transaction may arrive while the previous transaction's markers are still being written.
 TEST(TransactionCoordinators, next_transaction_can_start_immediately) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await make_topic(broker);
     Client client{broker, "tx"};
     EXPECT_EQ(co_await client.find_coordinator(), ErrorCode::none);
@@ -193,11 +195,11 @@ TEST(TransactionCoordinators, next_transaction_can_start_immediately) {
       EXPECT_EQ(co_await client.end(true), ErrorCode::none);
     }
   };
-  server::with_broker(story, 2, settings);
+  server::with_broker(scenario, 2, settings);
 }
 
 TEST(TransactionCoordinators, new_producer_fences_a_stalled_producer) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await make_topic(broker);
     Client old{broker, "tx"};
     EXPECT_EQ(co_await old.find_coordinator(), ErrorCode::none);
@@ -205,13 +207,13 @@ TEST(TransactionCoordinators, new_producer_fences_a_stalled_producer) {
     EXPECT_EQ(co_await old.produce(0), ErrorCode::none);
     Client successor{broker, "tx"};
     EXPECT_EQ(co_await successor.init(), ErrorCode::none);
-    EXPECT_EQ(co_await stable_end(broker, 0, 2), 2) << "the old transaction is still open";
+    EXPECT_EQ(co_await await_last_stable_offset(broker, 0, 2), 2) << "the old transaction is still open";
     EXPECT_EQ(co_await old.produce(0), ErrorCode::invalid_producer_epoch);
     EXPECT_EQ(co_await old.end(true), ErrorCode::producer_fenced);
     EXPECT_EQ(co_await successor.produce(0), ErrorCode::none);
     EXPECT_EQ(co_await successor.end(true), ErrorCode::none);
   };
-  server::with_broker(story, 2, settings);
+  server::with_broker(scenario, 2, settings);
 }
 
 task<ErrorCode> commit_offset(Client& client, int64_t offset) {
@@ -225,7 +227,7 @@ task<ErrorCode> commit_offset(Client& client, int64_t offset) {
   topic.partitions.emplace_back().committed_offset = offset;
   ErrorCode error = ErrorCode::none;
   do {
-    const auto response = co_await client.broker.ask<TxnOffsetCommitResponse>(request, 5);
+    const auto response = co_await client.broker.send<TxnOffsetCommitResponse>(request, 5);
     error = response.topics.at(0).partitions.at(0).error_code;
     co_await runtime::sleep_ms(10);
   } while (error == ErrorCode::coordinator_load_in_progress || error == ErrorCode::concurrent_transactions);
@@ -241,7 +243,7 @@ task<int64_t> committed_offset(TestBroker& broker) {
   topic.name = "t";
   topic.partition_indexes = {0};
   while (true) {
-    const auto response = co_await broker.ask<OffsetFetchResponse>(request, 9);
+    const auto response = co_await broker.send<OffsetFetchResponse>(request, 9);
     const auto& partition = response.groups.at(0).topics.at(0).partitions.at(0);
     if (partition.error_code != ErrorCode::unstable_offset_commit) co_return partition.committed_offset;
     co_await runtime::sleep_ms(10);
@@ -249,11 +251,11 @@ task<int64_t> committed_offset(TestBroker& broker) {
 }
 
 TEST(TransactionCoordinators, group_offsets_take_effect_on_transaction_commit) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await make_topic(broker);
-    FindCoordinatorRequest of_group;
-    of_group.coordinator_keys = {"g"};
-    (void)co_await broker.ask<FindCoordinatorResponse>(of_group);
+    FindCoordinatorRequest find_request;
+    find_request.coordinator_keys = {"g"};
+    (void)co_await broker.send<FindCoordinatorResponse>(find_request);
     Client client{broker, "tx"};
     EXPECT_EQ(co_await client.find_coordinator(), ErrorCode::none);
     EXPECT_EQ(co_await client.init(), ErrorCode::none);
@@ -264,7 +266,7 @@ TEST(TransactionCoordinators, group_offsets_take_effect_on_transaction_commit) {
     EXPECT_EQ(co_await client.end(false), ErrorCode::none);
     EXPECT_EQ(co_await committed_offset(broker), 7);
   };
-  server::with_broker(story, 2, settings);
+  server::with_broker(scenario, 2, settings);
 }
 
 // Transactions that were prepared or ongoing at a power loss are completed after the restart.
@@ -276,8 +278,8 @@ TEST(TransactionCoordinators, power_loss_leaves_no_hanging_transaction) {
     overrides.emplace_back("moldau.durable.acks=true");
     overrides.emplace_back("transaction.abort.timed.out.transaction.cleanup.interval.ms=100");
     Machine machine;
-    bool now = false;
-    const server::Story before = [&now, delay_us](TestBroker& broker) -> task<void> {
+    bool should_crash = false;
+    const server::Scenario before = [&should_crash, delay_us](TestBroker& broker) -> task<void> {
       co_await make_topic(broker);
       Client ending{broker, "ending"};
       EXPECT_EQ(co_await ending.find_coordinator(), ErrorCode::none);
@@ -289,14 +291,14 @@ TEST(TransactionCoordinators, power_loss_leaves_no_hanging_transaction) {
       EXPECT_EQ(co_await ending.end(true), ErrorCode::none);
       runtime::Signal never;
       co_await never.wait_until(runtime::Shard::current().now_us() + delay_us);
-      now = true;
+      should_crash = true;
       co_await runtime::sleep_ms(100'000);
     };
-    machine.run_and_crash(before, now, overrides);
+    machine.run_and_crash(before, should_crash, overrides);
     machine.run(
         [](TestBroker& broker) -> task<void> {
-          EXPECT_EQ(co_await stable_end(broker, 0, 2), 2);
-          EXPECT_EQ(co_await stable_end(broker, 1, 2), 2);
+          EXPECT_EQ(co_await await_last_stable_offset(broker, 0, 2), 2);
+          EXPECT_EQ(co_await await_last_stable_offset(broker, 1, 2), 2);
           EXPECT_EQ(co_await state_of(broker, "ending"), "CompleteCommit");
           EXPECT_EQ(co_await state_of(broker, "open"), "CompleteAbort");
         },

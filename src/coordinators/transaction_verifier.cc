@@ -11,12 +11,12 @@ using runtime::task;
 task<result<uint64_t, ErrorCode>> verify_transaction(TransactionVerifier& verifier, replicas::Partition& partition,
                                                      Participation participation, int32_t first_sequence) {
   const auto self = partition.shared_from_this();
-  const auto turn = co_await partition.hold_producer(participation.producer_id);
+  const auto producer_lock = co_await partition.lock_producer(participation.producer_id);
   const bool adds_partition = participation.client == TransactionSupport::adds_partition;
   // Even a failed verification stays in memory until it expires.
-  const AlarmLevel rejecting =
+  const AlarmLevel reject_level =
       partition.topic() == protocol::offsets_topic ? AlarmLevel::no_growth : AlarmLevel::no_new_ids;
-  if (partition.log().environment().memory_alarm() >= rejecting &&
+  if (partition.log().environment().memory_alarm() >= reject_level &&
       partition.log().producers().find(participation.producer_id) == nullptr)
     co_return fail(ErrorCode::coordinator_load_in_progress);
   participation.topic = partition.topic();
@@ -33,16 +33,16 @@ task<result<uint64_t, ErrorCode>> verify_transaction(TransactionVerifier& verifi
   }
 }
 
-ErrorCode verdict_for_client(ErrorCode verdict, TransactionSupport client) {
-  if (verdict == ErrorCode::producer_fenced) return ErrorCode::invalid_producer_epoch;
-  if (verdict == ErrorCode::transaction_abortable && client == TransactionSupport::basic)
+ErrorCode error_for_client(ErrorCode coordinator_error, TransactionSupport client) {
+  if (coordinator_error == ErrorCode::producer_fenced) return ErrorCode::invalid_producer_epoch;
+  if (coordinator_error == ErrorCode::transaction_abortable && client == TransactionSupport::basic)
     return ErrorCode::invalid_txn_state;
-  return verdict;
+  return coordinator_error;
 }
 
 bool must_verify(const replicas::ReplicaShard& shard, TransactionSupport client) {
-  const bool is_wanted = shard.producers.verify_transactions || client == TransactionSupport::adds_partition;
-  return is_wanted && shard.image->find_topic(protocol::transaction_state_topic) != nullptr;
+  const bool is_required = shard.producers.verify_transactions || client == TransactionSupport::adds_partition;
+  return is_required && shard.image->find_topic(protocol::transaction_state_topic) != nullptr;
 }
 
 }  // namespace moldau::coordinators

@@ -54,7 +54,7 @@ class TransactionVerifier {
 };
 
 // Maps a coordinator's error code to a code that the client expects from a partition leader.
-[[nodiscard]] protocol::ErrorCode verdict_for_client(protocol::ErrorCode verdict, TransactionSupport client);
+[[nodiscard]] protocol::ErrorCode error_for_client(protocol::ErrorCode coordinator_error, TransactionSupport client);
 
 // Verifies the transaction of a batch before it is appended, unless the transaction is already open on this partition.
 // Returns the verification guard for the append. Fills in the topic and partition of `participation`. Call on the

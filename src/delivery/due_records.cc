@@ -42,7 +42,7 @@ class SliceReader {
   void open(ByteView batch) {
     batch_ = batch.data();
     records_.reset();
-    if (protocol::read_header_of_any_magic(batch).magic < 2) {
+    if (protocol::read_header_any_magic(batch).magic < 2) {
       auto converted = protocol::convert_legacy_batch(batch, memory_bytes_);
       if (!converted) {
         current_ = fail(std::move(converted.error()));
@@ -54,11 +54,11 @@ class SliceReader {
     read(header().base_offset);
   }
   // Records are identified by their offsets, so verify them here: Kafka does so only for compressed batches.
-  void read(Offset lowest) {
+  void read(Offset min_offset) {
     current_ = records_->next();
     if (!current_ || *current_ == nullptr) return;
-    const Offset highest = header().count > header().last_offset_delta ? lowest : header().last_offset();
-    if ((*current_)->offset < lowest || (*current_)->offset > highest)
+    const Offset max_offset = header().count > header().last_offset_delta ? min_offset : header().last_offset();
+    if ((*current_)->offset < min_offset || (*current_)->offset > max_offset)
       current_ = fail(protocol::BatchError{protocol::BatchError::Reason::malformed,
                                            "the offset deltas in the batch are not consecutive from 0"});
   }
@@ -70,7 +70,7 @@ class SliceReader {
   result<const Record*, protocol::BatchError> current_ = nullptr;
 };
 
-result<RecordTimes, std::string> times_in_topic(const Record& record, const DeliveryOptions& options) {
+result<RecordTimes, std::string> effective_times(const Record& record, const DeliveryOptions& options) {
   auto times = read_times(record.headers, record.timestamp_ms, options.delay_ms);
   if (times) times->priority = std::min(times->priority, options.priorities - 1);
   return times;
@@ -128,9 +128,9 @@ result<void, BatchRejection> check_deliverable(ByteView batch, const DeliveryOpt
                                  fmt::format("a compressed batch in a schedule topic may use at most {} bytes of "
                                              "memory when decompressed. Send smaller batches",
                                              options.batch_memory_bytes)});
-    if (!record) return fail(BatchRejection{ErrorCode::invalid_record, record.error().what});
+    if (!record) return fail(BatchRejection{ErrorCode::invalid_record, record.error().message});
     if (*record == nullptr) break;
-    const auto times = times_in_topic(**record, options);
+    const auto times = effective_times(**record, options);
     if (!times)
       errors.push_back({index, times.error()});
     else if (options.needs_keys && !(*record)->key)
@@ -160,14 +160,14 @@ ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const Deliver
     for (OffsetRange rest = slice.offsets; !rest.empty();) {
       const auto record = reader.seek(slice, rest.first);
       if (!record) {
-        found.undeliverable.add(rest, record.error().what);
+        found.undeliverable.add(rest, record.error().message);
         break;
       }
       const int64_t offset = *record == nullptr ? rest.end : (*record)->offset.value();
       found.absent.add({rest.first, offset});
       if (*record == nullptr) break;
       rest.first = offset + 1;
-      const auto times = times_in_topic(**record, options);
+      const auto times = effective_times(**record, options);
       WaitingRun* const last = found.waiting.empty() ? nullptr : &found.waiting.back();
       if (!times)
         found.undeliverable.add({offset, offset + 1}, times.error());
@@ -190,9 +190,9 @@ void DueRecords::add(std::span<const BatchSlice> slices) {
       const Record* const record = reader.seek(slice, offset).value_or(nullptr);
       if (record == nullptr) break;
       offset = record->offset.value();
-      const auto times = times_in_topic(*record, options_);
+      const auto times = effective_times(*record, options_);
       if (!times) continue;
-      if (times->expiry_ms <= now_ms_ && !repeats_batch_) {
+      if (times->expiry_ms <= now_ms_ && !is_retry_) {
         expired_.add({offset, offset + 1});
         continue;
       }
@@ -210,10 +210,10 @@ void DueRecords::add(std::span<const BatchSlice> slices) {
 
 std::vector<DueBatch> DueRecords::build() {
   constexpr size_t max_offset_delta_bytes = 4;
-  const auto turn = [](const Copy& copy) { return std::tuple(-copy.priority, copy.due_ms, copy.offset); };
-  if (!std::ranges::is_sorted(copies_, {}, turn) && !MOLDAU_MUTANT("delivered-in-offset-order"))
-    std::ranges::sort(copies_, {}, turn);
-  const size_t max_batch_bytes = repeats_batch_ ? SIZE_MAX : std::min<size_t>(options_.max_batch_bytes, 512 << 10);
+  const auto delivery_order = [](const Copy& copy) { return std::tuple(-copy.priority, copy.due_ms, copy.offset); };
+  if (!std::ranges::is_sorted(copies_, {}, delivery_order) && !MOLDAU_MUTANT("delivered-in-offset-order"))
+    std::ranges::sort(copies_, {}, delivery_order);
+  const size_t max_batch_bytes = is_retry_ ? SIZE_MAX : std::min<size_t>(options_.max_batch_bytes, 512 << 10);
   std::vector<DueBatch> batches;
   for (auto copy = copies_.begin(); copy != copies_.end();) {
     DueBatch& batch = batches.emplace_back();

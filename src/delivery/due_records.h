@@ -63,8 +63,8 @@ class DueRecords {
 
   // `is_retry`: the records were previously sent as one batch, which must be rebuilt with the same sequence range even
   // if some have expired since.
-  DueRecords(DeliveryOptions options, int64_t now_ms, bool repeats_batch)
-      : options_(options), now_ms_(now_ms), repeats_batch_(repeats_batch) {}
+  DueRecords(DeliveryOptions options, int64_t now_ms, bool is_retry)
+      : options_(options), now_ms_(now_ms), is_retry_(is_retry) {}
 
   // Skips unreadable records. Stops once is_over_budget().
   void add(std::span<const BatchSlice> slices);
@@ -73,7 +73,7 @@ class DueRecords {
   [[nodiscard]] size_t size_bytes() const { return contents_.size(); }
   [[nodiscard]] const OffsetSet& expired() const { return expired_; }
   // Whether build() should run off the shard.
-  [[nodiscard]] bool takes_long() const { return size_bytes() > (compresses_ ? 32 << 10 : 1 << 20); }
+  [[nodiscard]] bool is_expensive() const { return size_bytes() > (compresses_ ? 32 << 10 : 1 << 20); }
   [[nodiscard]] std::vector<DueBatch> build();
 
  private:
@@ -88,7 +88,7 @@ class DueRecords {
 
   DeliveryOptions options_;
   int64_t now_ms_;
-  bool repeats_batch_;
+  bool is_retry_;
   std::vector<Copy> copies_;
   protocol::Writer contents_;  // the records as they will be delivered
   OffsetSet expired_;

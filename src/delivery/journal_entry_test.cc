@@ -14,11 +14,11 @@ TEST(JournalEntry, round_trips_and_rejects_truncated_values) {
 
 TEST(ScheduleProducer, supports_leader_epochs_beyond_15_bits) {
   const ScheduleProducer producer(Uuid{-1, 0}, 0);
-  const ScheduleProducer neighbour(Uuid{-1, 0}, 1);
+  const ScheduleProducer neighbor(Uuid{-1, 0}, 1);
   for (const int32_t epoch : {0, 32'766, 32'767, 2'000'000'000}) {
-    EXPECT_TRUE(ScheduleProducer::is_any(producer.id(epoch)));
+    EXPECT_TRUE(ScheduleProducer::is_schedule_id(producer.id(epoch)));
     EXPECT_EQ(producer.leader_epoch(producer.id(epoch), ScheduleProducer::epoch(epoch)), epoch);
-    EXPECT_EQ(neighbour.leader_epoch(producer.id(epoch), ScheduleProducer::epoch(epoch)), -1);
+    EXPECT_EQ(neighbor.leader_epoch(producer.id(epoch), ScheduleProducer::epoch(epoch)), -1);
   }
 }
 

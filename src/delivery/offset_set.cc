@@ -49,8 +49,8 @@ void OffsetSet::Cursor::next() {
   protocol::Reader in(rest_);
   const uint64_t gap = in.unsigned_varlong();
   const uint64_t length = in.unsigned_varlong();
-  const auto room = static_cast<uint64_t>(INT64_MAX - range_.end);
-  if (in.failed() || gap > room || length > room - gap) return;
+  const auto max_delta = static_cast<uint64_t>(INT64_MAX - range_.end);
+  if (in.failed() || gap > max_delta || length > max_delta - gap) return;
   range_.first += static_cast<int64_t>(gap);
   range_.end = range_.first + static_cast<int64_t>(length);
   rest_ = in.peek_rest();
@@ -62,10 +62,10 @@ void OffsetSet::Cursor::skip_to(int64_t offset) {
 }
 
 std::optional<OffsetSet> OffsetSet::decode(ByteView encoded) {
-  RangeEncoder again;
-  for (Cursor range(encoded); range; range.next()) again.add(*range);
+  RangeEncoder canonical;
+  for (Cursor range(encoded); range; range.next()) canonical.add(*range);
   OffsetSet set;
-  set.encoded_ = again.finish();
+  set.encoded_ = canonical.finish();
   if (!std::ranges::equal(set.encoded_, encoded)) return std::nullopt;
   return set;
 }
@@ -100,16 +100,16 @@ ByteView OffsetSet::encoded() const {
 }
 
 OffsetSet OffsetSet::without(const OffsetSet& other) const {
-  RangeEncoder kept;
+  RangeEncoder difference;
   Cursor removed = other.ranges();
   for (Cursor range = ranges(); range;) {
     removed.skip_to(range->first);
     const bool overlaps = removed && removed->first < range->end;
-    kept.add({range->first, overlaps ? removed->first : range->end});
+    difference.add({range->first, overlaps ? removed->first : range->end});
     range.skip_to(overlaps ? removed->end : range->end);
   }
   OffsetSet set;
-  set.encoded_ = kept.finish();
+  set.encoded_ = difference.finish();
   return set;
 }
 

@@ -6,9 +6,9 @@ namespace moldau::delivery {
 namespace {
 
 // The times of a record appended at 1,000 ms to a topic with a 50 ms delay.
-result<RecordTimes, std::string> times_of(std::initializer_list<std::pair<std::string_view, std::string_view>> given) {
+result<RecordTimes, std::string> times_of(std::initializer_list<std::pair<std::string_view, std::string_view>> pairs) {
   protocol::HeadersBuilder headers;
-  for (const auto& [key, value] : given) headers.add({key, as_bytes(value)});
+  for (const auto& [key, value] : pairs) headers.add({key, as_bytes(value)});
   return read_times(headers.headers(), 1'000, 50);
 }
 

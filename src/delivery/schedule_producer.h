@@ -37,7 +37,7 @@ class ScheduleProducer {
               ((uint64_t{1} << (62 - era_bits)) - 1)) {}
 
   // Whether this producer id belongs to a schedule partition. The controller allocates ordinary ids from 0 upward.
-  [[nodiscard]] static bool is_any(ProducerId id) { return id.value() >= first_id; }
+  [[nodiscard]] static bool is_schedule_id(ProducerId id) { return id.value() >= first_id; }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
   [[nodiscard]] ProducerId id(int32_t leader_epoch) const {
@@ -47,9 +47,11 @@ class ScheduleProducer {
     return ProducerEpoch(static_cast<int16_t>(leader_epoch % epochs_per_id));
   }
   // The inverse of id() and epoch(); -1 for another producer.
-  [[nodiscard]] int32_t leader_epoch(ProducerId of, ProducerEpoch in) const {
-    if (of < id(0) || of >= id(INT32_MAX) || in.value() < 0 || in.value() == epochs_per_id) return -1;
-    return static_cast<int32_t>(of.value() - id(0).value()) * epochs_per_id + in.value();
+  [[nodiscard]] int32_t leader_epoch(ProducerId producer_id, ProducerEpoch producer_epoch) const {
+    if (producer_id < id(0) || producer_id >= id(INT32_MAX) || producer_epoch.value() < 0 ||
+        producer_epoch.value() == epochs_per_id)
+      return -1;
+    return static_cast<int32_t>(producer_id.value() - id(0).value()) * epochs_per_id + producer_epoch.value();
   }
 
  private:

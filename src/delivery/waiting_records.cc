@@ -64,17 +64,17 @@ void WaitingRecords::erase(OffsetRange offsets) {
     }
 }
 
-int64_t WaitingRecords::count_due_below(const Lane& lane, size_t index, int64_t now_ms) const {
+int64_t WaitingRecords::count_due_in_subtree(const Lane& lane, size_t index, int64_t now_ms) const {
   if (index >= lane.size()) return 0;
   const WaitingRun run = unpack(lane[index]);
   if (run.due_ms > now_ms) return 0;
-  return run.offsets.end - run.offsets.first + count_due_below(lane, 2 * index + 1, now_ms) +
-         count_due_below(lane, 2 * index + 2, now_ms);
+  return run.offsets.end - run.offsets.first + count_due_in_subtree(lane, 2 * index + 1, now_ms) +
+         count_due_in_subtree(lane, 2 * index + 2, now_ms);
 }
 
 int64_t WaitingRecords::count_due(int64_t now_ms) const {
   int64_t count = 0;
-  for (const auto& [priority, lane] : lanes_) count += count_due_below(lane, 0, now_ms);
+  for (const auto& [priority, lane] : lanes_) count += count_due_in_subtree(lane, 0, now_ms);
   return count;
 }
 

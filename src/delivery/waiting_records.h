@@ -49,7 +49,7 @@ class WaitingRecords {
 
   [[nodiscard]] Entry pack(int64_t due_ms, OffsetRange offsets) const;
   [[nodiscard]] WaitingRun unpack(Entry entry, int32_t priority = 0) const;
-  [[nodiscard]] int64_t count_due_below(const Lane& lane, size_t index, int64_t now_ms) const;
+  [[nodiscard]] int64_t count_due_in_subtree(const Lane& lane, size_t index, int64_t now_ms) const;
 
   int64_t base_offset_;
   std::map<int32_t, Lane, std::greater<>> lanes_;  // by priority; never contains empty lanes

@@ -11,12 +11,12 @@ namespace moldau::delivery {
 namespace {
 
 TEST(WaitingRecords, match_sorted_set_model) {
-  using Turn = std::tuple<int32_t, int64_t, int64_t>;  // negative priority, due time, offset
+  using SortKey = std::tuple<int32_t, int64_t, int64_t>;  // negative priority, due time, offset
   std::mt19937_64 random(1);
   const auto below = [&random](int64_t end) { return static_cast<int64_t>(random() % static_cast<uint64_t>(end)); };
   int64_t end = int64_t{1} << 60;
   WaitingRecords waiting(end);
-  std::set<Turn> model;
+  std::set<SortKey> model;
   for (int round = 0; round < 200; ++round) {
     const int64_t first = end + below(int64_t{1} << 36);
     end = first + 1 + below(300);
@@ -28,15 +28,16 @@ TEST(WaitingRecords, match_sorted_set_model) {
     model.erase({-run.priority, run.due_ms, cancelled});
 
     const int64_t now_ms = max_due_ms / 20 * below(21);
-    std::vector<Turn> expected;
-    std::ranges::copy_if(model, std::back_inserter(expected), [&](const Turn& turn) { return get<1>(turn) <= now_ms; });
+    std::vector<SortKey> expected;
+    std::ranges::copy_if(model, std::back_inserter(expected),
+                         [&](const SortKey& key) { return get<1>(key) <= now_ms; });
     ASSERT_EQ(waiting.count_due(now_ms), std::ssize(expected));
     expected.resize(std::min<size_t>(expected.size(), 200));
-    std::vector<Turn> taken;
+    std::vector<SortKey> actual;
     for (const WaitingRun& due : waiting.take_due(now_ms, 200))
       for (int64_t offset = due.offsets.first; offset < due.offsets.end; ++offset)
-        model.erase(taken.emplace_back(-due.priority, due.due_ms, offset));
-    ASSERT_EQ(taken, expected);
+        model.erase(actual.emplace_back(-due.priority, due.due_ms, offset));
+    ASSERT_EQ(actual, expected);
     ASSERT_EQ(waiting.count(), std::ssize(model));
   }
 }

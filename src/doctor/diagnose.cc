@@ -12,13 +12,13 @@ std::string_view name_of(Severity severity) {
   return names[static_cast<size_t>(severity)];
 }
 
-Findings diagnose(const Facts& facts) {
+Findings diagnose(const ClusterSnapshot& snapshot) {
   Findings all;
   for (const auto detector :
        {find_unavailable_brokers, find_missing_voters, find_memory_alarms, find_stuck_replicas, find_poison_records,
         find_dead_letters, find_stalled_schedules, find_ignored_delivery_times, find_lag, find_rebalance_storms,
         find_lost_acknowledgments, find_hot_partitions, find_mixed_partitioners, find_oversized_records})
-    std::ranges::move(detector(facts), std::back_inserter(all));
+    std::ranges::move(detector(snapshot), std::back_inserter(all));
   Findings sorted;
   for (const Severity severity : {Severity::critical, Severity::warning, Severity::notice})
     for (Finding& finding : all)
@@ -27,7 +27,7 @@ Findings diagnose(const Facts& facts) {
 }
 
 bool is_healthy(const Findings& findings) {
-  return std::ranges::all_of(findings, [](const Finding& one) { return one.severity == Severity::notice; });
+  return std::ranges::all_of(findings, [](const Finding& finding) { return finding.severity == Severity::notice; });
 }
 
 }  // namespace moldau::doctor

@@ -18,24 +18,24 @@ struct Deviation {
   std::string topic;    // or a description of topics that do not exist yet
   std::string setting;  // a config name, or the pseudo-config replication.factor
   std::string value;
-  std::string wanted;
+  std::string recommended;
   std::string remedy;  // a command or an instruction
 };
 
 // The topic settings that `deviations` reads.
-[[nodiscard]] std::vector<std::string> settings_of_recipe();
+[[nodiscard]] std::vector<std::string> durability_config_names();
 
 // `configs` is keyed by topic. Topics without an entry were just deleted and are skipped.
 [[nodiscard]] std::vector<Deviation> deviations(const std::vector<client::TopicMetadata>& topics,
                                                 const std::map<std::string, client::ConfigEntries>& configs);
 
 // `defaults` are the controller's defaults for topics created without overrides.
-[[nodiscard]] std::vector<Deviation> deviations_of_new_topics(const client::CreatedTopic& defaults);
+[[nodiscard]] std::vector<Deviation> new_topic_deviations(const client::CreatedTopic& defaults);
 
 // The broker configs that govern the creation of internal topics.
-[[nodiscard]] std::vector<std::string> settings_of_internal_topics();
+[[nodiscard]] std::vector<std::string> internal_topic_config_names();
 // Checks the broker's configs for internal topics that do not exist yet.
-[[nodiscard]] std::vector<Deviation> deviations_of_broker(int32_t broker_id, const client::ConfigEntries& settings,
-                                                          const std::vector<client::TopicMetadata>& topics);
+[[nodiscard]] std::vector<Deviation> broker_deviations(int32_t broker_id, const client::ConfigEntries& settings,
+                                                       const std::vector<client::TopicMetadata>& topics);
 
 }  // namespace moldau::doctor

@@ -18,6 +18,6 @@ struct ExaminationOptions {
 };
 
 // Fails only if no broker responds.
-client::task<client::client_result<Facts>> examine(client::Cluster& cluster, ExaminationOptions options);
+client::task<client::client_result<ClusterSnapshot>> examine(client::Cluster& cluster, ExaminationOptions options);
 
 }  // namespace moldau::doctor

@@ -34,7 +34,7 @@ struct SampledRecord {
   bool is_idempotent = false;  // written by an idempotent producer
 };
 
-struct PartitionFacts {
+struct PartitionSnapshot {
   int64_t start = -1;                 // the log start offset
   int64_t end = -1;                   // the high watermark
   int64_t recent_start = -1;          // first offset in the window; `end` if there is none
@@ -42,15 +42,15 @@ struct PartitionFacts {
   std::vector<SampledRecord> sample;  // the newest records in the window
 
   [[nodiscard]] int64_t recent_records() const { return recent_start < 0 || end < 0 ? 0 : end - recent_start; }
-  [[nodiscard]] int64_t bytes_per_record(int64_t unknown) const {
-    return bytes > 0 && start >= 0 && end > start ? bytes / (end - start) + 1 : unknown;
+  [[nodiscard]] int64_t bytes_per_record(int64_t fallback) const {
+    return bytes > 0 && start >= 0 && end > start ? bytes / (end - start) + 1 : fallback;
   }
 };
 
-struct TopicFacts {
+struct TopicSnapshot {
   client::TopicMetadata metadata;
   client::ConfigEntries settings;              // empty: unknown
-  std::vector<PartitionFacts> partitions;      // by index
+  std::vector<PartitionSnapshot> partitions;   // by index
   std::vector<NotableWriter> notable_writers;  // since the leaders started; may contain duplicates
   bool are_writers_known = false;              // all leaders reported them; Apache Kafka does not
 
@@ -69,7 +69,7 @@ struct UnreadRecord {
   int64_t timestamp_ms = -1;
   int64_t size_bytes = 0;
   std::optional<Bytes> key;
-  Bytes value_start;
+  Bytes value_prefix;
 };
 
 struct ReadPosition {
@@ -77,7 +77,7 @@ struct ReadPosition {
   int64_t committed_before = -1;  // in the first pass
   std::vector<Commit> commits;    // within the window, oldest first
   std::optional<UnreadRecord> next;
-  std::optional<int64_t> left;  // share groups only: records not yet completed; -1 if unknown
+  std::optional<int64_t> share_lag;  // share groups only: records not yet completed; -1 if unknown
 };
 
 struct GenerationMember {
@@ -94,7 +94,7 @@ struct Generation {
   std::vector<GenerationMember> members;
 };
 
-struct GroupFacts {
+struct GroupSnapshot {
   client::GroupDescription description;
   std::map<client::TopicPartition, ReadPosition> positions;
   std::vector<Generation> generations;  // within the window, oldest first
@@ -111,19 +111,19 @@ struct LaggingReplica {
   int64_t bytes_behind_before = -1;  // in the first pass
 };
 
-struct Facts {
+struct ClusterSnapshot {
   int64_t now_ms = -1;       // when the examination ended
   int64_t window_ms = 0;     // lookback window
   int64_t observed_ms = 0;   // time between the two passes over group offsets
   bool has_history = false;  // whether __consumer_offsets could be read
   std::vector<client::BrokerDescription> brokers;
-  std::set<int32_t> silent_brokers;             // unfenced, but not responding
+  std::set<int32_t> unresponsive_brokers;       // unfenced, but not responding
   std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
   bool has_controller = true;
   client::QuorumDescription quorum;  // unknown if there are no voters
   std::vector<LaggingReplica> lagging_replicas;
-  std::map<std::string, TopicFacts> topics;
-  std::map<std::string, GroupFacts> groups;
+  std::map<std::string, TopicSnapshot> topics;
+  std::map<std::string, GroupSnapshot> groups;
   // Dead letters in the window that have not been resent. Headers are dropped and values are truncated.
   std::vector<client::DeadLetter> dead_letters;
   bool has_more_dead_letters = false;       // the list above is incomplete
@@ -132,13 +132,13 @@ struct Facts {
 
   int64_t sampled_records = 0;
   int64_t sampled_bytes = 0;
-  std::map<std::string, std::set<std::string>> unseen;  // names of skipped resources, by reason
+  std::map<std::string, std::set<std::string>> not_examined;  // names of skipped resources, by reason
 
   [[nodiscard]] bool is_running(int32_t broker_id) const {
     const auto broker = std::ranges::find(brokers, broker_id, &client::BrokerDescription::id);
-    return broker != brokers.end() && !broker->is_fenced && !silent_brokers.contains(broker_id);
+    return broker != brokers.end() && !broker->is_fenced && !unresponsive_brokers.contains(broker_id);
   }
-  [[nodiscard]] const PartitionFacts* find(const client::TopicPartition& partition) const {
+  [[nodiscard]] const PartitionSnapshot* find(const client::TopicPartition& partition) const {
     const auto topic = topics.find(partition.topic);
     const auto index = static_cast<size_t>(partition.partition);
     return topic == topics.end() || index >= topic->second.partitions.size() ? nullptr

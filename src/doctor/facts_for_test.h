@@ -11,10 +11,10 @@ namespace moldau::doctor {
 
 inline constexpr int64_t test_now_ms = 1'750'000'000'000;
 inline constexpr int64_t minute_ms = 60'000;
-inline const client::TopicPartition place{"orders", 0};
+inline const client::TopicPartition test_partition{"orders", 0};
 
-struct FactsForTest : Facts {
-  FactsForTest() {
+struct SnapshotForTest : ClusterSnapshot {
+  SnapshotForTest() {
     now_ms = test_now_ms;
     window_ms = 10 * minute_ms;
     observed_ms = 3'000;
@@ -23,8 +23,8 @@ struct FactsForTest : Facts {
   }
 
   // Adds a topic that meets the durability baseline, with 1,000 records per partition in the window.
-  TopicFacts& add_topic(const std::string& name, size_t partitions) {
-    TopicFacts& topic = topics[name];
+  TopicSnapshot& add_topic(const std::string& name, size_t partitions) {
+    TopicSnapshot& topic = topics[name];
     topic.metadata.name = name;
     topic.metadata.partitions.resize(partitions, {.leader_id = 1, .replicas = {1, 2, 3}, .isr = {1, 2, 3}});
     topic.partitions.resize(partitions, {.start = 0, .end = 1'000, .recent_start = 0, .bytes = 100'000});
@@ -37,8 +37,8 @@ struct FactsForTest : Facts {
   }
 
   // Adds a stable group whose single member is assigned this partition and has committed `committed`.
-  GroupFacts& add_group(const std::string& id, const client::TopicPartition& partition, int64_t committed) {
-    GroupFacts& group = groups[id];
+  GroupSnapshot& add_group(const std::string& id, const client::TopicPartition& partition, int64_t committed) {
+    GroupSnapshot& group = groups[id];
     group.description = {.id = id, .state = "Stable", .type = "classic"};
     group.description.members = {{.id = "m1", .client_id = "worker", .host = "/10.0.0.1", .assignment = {partition}}};
     group.positions[partition] = {.committed = committed, .committed_before = committed};
@@ -52,7 +52,7 @@ struct FactsForTest : Facts {
           .timestamp_ms = test_now_ms - age_ms,
           .size_bytes = 20,
           .key = to_bytes("user-7"),
-          .value_start = to_bytes("{\"amount\": NaN}")};
+          .value_prefix = to_bytes("{\"amount\": NaN}")};
 }
 
 }  // namespace moldau::doctor

@@ -28,7 +28,7 @@ struct Finding {
   Subject subject;
   std::string summary;                // one sentence
   std::vector<std::string> evidence;  // observations, with numbers and names
-  std::vector<std::string> cure;      // commands, settings or other actions
+  std::vector<std::string> remedies;  // commands, settings or other actions
 };
 
 }  // namespace moldau::doctor

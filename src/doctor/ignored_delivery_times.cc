@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view ignored_delivery_times = "ignored delivery times";
 
-std::optional<Finding> retired_settings_of(const std::string& name, const TopicFacts& topic) {
+std::optional<Finding> retired_settings_of(const std::string& name, const TopicSnapshot& topic) {
   std::vector<std::string> found;
   std::string removal = "moldau topic alter " + name;
   for (const char* setting : retired_delivery_configs) {
@@ -29,12 +29,13 @@ std::optional<Finding> retired_settings_of(const std::string& name, const TopicF
       .summary = fmt::format(
           "Topic {} has settings that no longer have any effect: its records are delivered immediately", name),
       .evidence = {list_of(found)},
-      .cure = {removal,
-               fmt::format("Produce to a schedule topic instead: moldau topic create {0}.scheduled --deliver-to {0}",
-                           name)}};
+      .remedies = {
+          removal,
+          fmt::format("Produce to a schedule topic instead: moldau topic create {0}.scheduled --deliver-to {0}",
+                      name)}};
 }
 
-std::optional<Finding> ignored_headers_of(const std::string& name, const TopicFacts& topic) {
+std::optional<Finding> ignored_headers_of(const std::string& name, const TopicSnapshot& topic) {
   const ScheduleSettings settings = schedule_settings(topic.settings);
   if (topic.settings.empty() || settings.is_mirror) return std::nullopt;
   Finding finding{.pitfall = ignored_delivery_times,
@@ -44,8 +45,8 @@ std::optional<Finding> ignored_headers_of(const std::string& name, const TopicFa
   for (const auto& [header, count] : topic.delivery_headers) {
     const auto advice = advice_if_ignored(header, name, settings);
     if (!advice) continue;
-    finding.evidence.push_back(fmt::format("{} in {}", header, counted(count, "sampled record")));
-    finding.cure = {*advice};  // moldau.priority sorts last, and its advice covers the others
+    finding.evidence.push_back(fmt::format("{} in {}", header, pluralize(count, "sampled record")));
+    finding.remedies = {*advice};  // moldau.priority sorts last, and its advice covers the others
   }
   if (finding.evidence.empty()) return std::nullopt;
   return finding;
@@ -53,9 +54,9 @@ std::optional<Finding> ignored_headers_of(const std::string& name, const TopicFa
 
 }  // namespace
 
-Findings find_ignored_delivery_times(const Facts& facts) {
+Findings find_ignored_delivery_times(const ClusterSnapshot& snapshot) {
   Findings findings;
-  for (const auto& [name, topic] : facts.topics) {
+  for (const auto& [name, topic] : snapshot.topics) {
     std::optional<Finding> finding = retired_settings_of(name, topic);
     if (!finding) finding = ignored_headers_of(name, topic);
     if (finding) findings.push_back(std::move(*finding));

@@ -11,21 +11,21 @@ using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
 struct LagTest : ::testing::Test {
-  FactsForTest facts;
-  TopicFacts& topic = facts.add_topic("orders", 1);
-  GroupFacts& group = facts.add_group("billing", place, 900);
-  ReadPosition& position = group.positions[place];
+  SnapshotForTest snapshot;
+  TopicSnapshot& topic = snapshot.add_topic("orders", 1);
+  GroupSnapshot& group = snapshot.add_group("billing", test_partition, 900);
+  ReadPosition& position = group.positions[test_partition];
 };
 
 TEST_F(LagTest, ignores_small_lag) {
   position.next = unread(900, minute_ms);
-  EXPECT_THAT(find_lag(facts), IsEmpty());
+  EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, reports_large_lag) {
   position.next = unread(900, 6 * minute_ms);
   position.committed_before = 890;
-  const Findings found = find_lag(facts);
+  const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::warning);
   EXPECT_EQ(found[0].subject.group, "billing");
@@ -37,7 +37,7 @@ TEST_F(LagTest, shrinking_lag_is_a_notice) {
   position.next = unread(900, 6 * minute_ms);
   position.committed_before = 890;
   position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};  // consumes 10/s; 1.7/s are produced
-  const Findings found = find_lag(facts);
+  const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::notice);
   EXPECT_THAT(found[0].evidence[1], HasSubstr("catches up in 12.0 s"));
@@ -46,51 +46,51 @@ TEST_F(LagTest, shrinking_lag_is_a_notice) {
 TEST_F(LagTest, warns_before_retention_ms_deletes_unconsumed_records) {
   topic.settings["retention.ms"].value = "60000";
   position.next = unread(900, 50'000);
-  const Findings found = find_lag(facts);
+  const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::critical);
   EXPECT_THAT(found[0].summary, HasSubstr("in 10.0 s"));
   topic.settings["cleanup.policy"].value = "compact";
-  EXPECT_THAT(find_lag(facts), IsEmpty());
+  EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, warns_before_retention_bytes_deletes_unconsumed_records) {
   // 1,000 records of 100 bytes in ten minutes, with a lag of 900 records.
   position.next = unread(100, 4 * minute_ms);
   topic.settings["retention.bytes"] = {.value = "200000"};
-  EXPECT_THAT(find_lag(facts), IsEmpty());
+  EXPECT_THAT(find_lag(snapshot), IsEmpty());
   topic.settings["retention.bytes"] = {.value = "95000"};
-  const Findings found = find_lag(facts);
+  const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::critical);
-  EXPECT_THAT(found[0].cure[0], HasSubstr("retention.bytes=190000"));
+  EXPECT_THAT(found[0].remedies[0], HasSubstr("retention.bytes=190000"));
   topic.settings["segment.bytes"] = {.value = "50000"};
-  EXPECT_THAT(find_lag(facts), IsEmpty());
+  EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, reports_records_deleted_before_consumption) {
   topic.partitions[0].start = 950;
-  Findings found = find_lag(facts);
+  Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::critical);
   EXPECT_THAT(found[0].summary, HasSubstr("50 records in topic orders were deleted"));
   group.description.members.clear();
   group.description.state = "Empty";
-  EXPECT_THAT(find_lag(facts), IsEmpty()) << "the group is abandoned";
+  EXPECT_THAT(find_lag(snapshot), IsEmpty()) << "the group is abandoned";
   position.commits = {{test_now_ms - minute_ms, 900}};
-  EXPECT_THAT(find_lag(facts), SizeIs(1));
+  EXPECT_THAT(find_lag(snapshot), SizeIs(1));
 }
 
 TEST_F(LagTest, warns_about_empty_group_until_it_is_abandoned) {
   group.description.members.clear();
   group.description.state = "Empty";
   position.next = unread(900, 20 * minute_ms);
-  Findings found = find_lag(facts);
+  Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::warning);
   EXPECT_THAT(found[0].summary, HasSubstr("has no members"));
   position.next = unread(900, 25 * 60 * minute_ms);
-  found = find_lag(facts);
+  found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::notice);
 }
@@ -98,29 +98,29 @@ TEST_F(LagTest, warns_about_empty_group_until_it_is_abandoned) {
 TEST_F(LagTest, ignores_unassigned_topics) {
   position.next = unread(900, 20 * minute_ms);
   group.description.members[0].assignment.clear();
-  EXPECT_THAT(find_lag(facts), IsEmpty());
+  EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, share_group_lag_counts_only_unprocessed_records) {
   group.description.type = client::share_group_type;
   position.next = unread(900, 6 * minute_ms);
-  position.left = 3;
-  const Findings found = find_lag(facts);
+  position.share_lag = 3;
+  const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_THAT(found[0].evidence[0], HasSubstr("3 records"));
-  EXPECT_THAT(found[0].cure[0], HasSubstr("any number of them can share a partition"));
-  EXPECT_THAT(find_poison_records(facts), IsEmpty()) << "one record does not block a share group";
-  position.left = 0;
-  EXPECT_THAT(find_lag(facts), IsEmpty());
+  EXPECT_THAT(found[0].remedies[0], HasSubstr("any number of them can share a partition"));
+  EXPECT_THAT(find_poison_records(snapshot), IsEmpty()) << "one record does not block a share group";
+  position.share_lag = 0;
+  EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 TEST_F(LagTest, ignores_dead_letter_resend_group) {
-  GroupFacts resending = group;
+  GroupSnapshot resending = group;
   resending.description.id = client::resending_group;
   resending.description.members.clear();
-  resending.positions[place].next = unread(900, 6 * minute_ms);
-  facts.groups.emplace(client::resending_group, resending);
-  EXPECT_THAT(find_lag(facts), IsEmpty());
+  resending.positions[test_partition].next = unread(900, 6 * minute_ms);
+  snapshot.groups.emplace(client::resending_group, resending);
+  EXPECT_THAT(find_lag(snapshot), IsEmpty());
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ int64_t timestamp_of(const Examination& examination, OffsetKind kind) {
   MOLDAU_UNREACHABLE("unknown offset kind");
 }
 
-void note_offset(PartitionFacts& partition, OffsetKind kind, int64_t offset) {
+void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset) {
   switch (kind) {
     case OffsetKind::start:
       partition.start = offset;
@@ -44,42 +44,42 @@ void note_offset(PartitionFacts& partition, OffsetKind kind, int64_t offset) {
 }
 
 // A sole replica remains leader even if its log cannot be opened, so the metadata does not show it as offline.
-void note_offline(client::PartitionMetadata& partition) {
+void mark_leader_offline(client::PartitionMetadata& partition) {
   if (std::ranges::find(partition.offline, partition.leader_id) == partition.offline.end())
     partition.offline.push_back(partition.leader_id);
 }
 
 // Uses several requests to avoid delaying the broker's other clients.
-task<void> ask_for_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
-                           OffsetKind kind) {
+task<void> fetch_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
+                         OffsetKind kind) {
   const auto broker = co_await examination.cluster.broker(leader);
-  if (!broker) co_return examination.note_failure(leader, broker.error());
+  if (!broker) co_return examination.record_failure(leader, broker.error());
   for (ListOffsetsRequest& request : requests) {
-    const auto reply = co_await (*broker)->call<ListOffsetsResponse>(std::move(request));
-    if (!reply) co_return examination.note_failure(leader, reply.error());
-    for (const auto& answer : reply->message.topics) {
-      TopicFacts& topic = examination.facts.topics[answer.name];
-      for (const auto& partition : answer.partitions) {
+    const auto response = co_await (*broker)->call<ListOffsetsResponse>(std::move(request));
+    if (!response) co_return examination.record_failure(leader, response.error());
+    for (const auto& topic_response : response->message.topics) {
+      TopicSnapshot& topic = examination.snapshot.topics[topic_response.name];
+      for (const auto& partition : topic_response.partitions) {
         const auto index = static_cast<size_t>(partition.partition_index);
         if (partition.error_code == ErrorCode::none && index < topic.partitions.size())
-          note_offset(topic.partitions[index], kind, partition.offset);
+          record_offset(topic.partitions[index], kind, partition.offset);
         else if (partition.error_code == ErrorCode::kafka_storage_error && index < topic.metadata.partitions.size())
-          note_offline(topic.metadata.partitions[index]);
+          mark_leader_offline(topic.metadata.partitions[index]);
         else if (partition.error_code == ErrorCode::topic_authorization_failed)
-          examination.miss("not authorized to list its offsets (DESCRIBE)", "topic " + answer.name);
+          examination.record_skipped("not authorized to list its offsets (DESCRIBE)", "topic " + topic_response.name);
       }
     }
   }
 }
 
-task<void> ask_for_sizes(Examination& examination, int32_t broker) {
+task<void> fetch_sizes(Examination& examination, int32_t broker) {
   const auto directories = co_await client::log_directories_of(examination.cluster, broker);
-  if (!directories) co_return examination.note_failure(broker, directories.error());
+  if (!directories) co_return examination.record_failure(broker, directories.error());
   for (const auto& directory : *directories)
     for (const auto& replica : directory.replicas) {
-      const auto topic = examination.facts.topics.find(replica.topic);
+      const auto topic = examination.snapshot.topics.find(replica.topic);
       const auto index = static_cast<size_t>(replica.partition);
-      if (topic == examination.facts.topics.end() || index >= topic->second.partitions.size()) continue;
+      if (topic == examination.snapshot.topics.end() || index >= topic->second.partitions.size()) continue;
       if (topic->second.metadata.partitions[index].leader_id == broker && !replica.is_future)
         topic->second.partitions[index].bytes = replica.size_bytes;
     }
@@ -87,64 +87,65 @@ task<void> ask_for_sizes(Examination& examination, int32_t broker) {
 
 }  // namespace
 
-task<void> look_at_offsets(Examination& examination, OffsetKind kind) {
+task<void> collect_offsets(Examination& examination, OffsetKind kind) {
   const int64_t timestamp = timestamp_of(examination, kind);
   std::map<int32_t, std::vector<ListOffsetsRequest>> requests;
-  std::map<int32_t, size_t> asked;  // by leader
-  for (auto& [name, topic] : examination.facts.topics) {
+  std::map<int32_t, size_t> partition_counts;  // by leader
+  for (auto& [name, topic] : examination.snapshot.topics) {
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
       const int32_t leader = topic.metadata.partitions[index].leader_id;
-      if (leader < 0 || examination.facts.silent_brokers.contains(leader)) continue;
-      PartitionFacts& partition = topic.partitions[index];
+      if (leader < 0 || examination.snapshot.unresponsive_brokers.contains(leader)) continue;
+      PartitionSnapshot& partition = topic.partitions[index];
       if (kind == OffsetKind::first_in_window && partition.start == partition.end) {
         partition.recent_start = partition.end;
         continue;
       }
-      if (asked[leader]++ % partitions_per_request == 0)
+      if (partition_counts[leader]++ % partitions_per_request == 0)
         requests[leader].push_back({.replica_id = -1, .timeout_ms = 5'000});
       ListOffsetsRequest& request = requests[leader].back();
       if (request.topics.empty() || request.topics.back().name != name) request.topics.emplace_back().name = name;
-      auto& wanted = request.topics.back().partitions.emplace_back();
-      wanted.partition_index = static_cast<int32_t>(index);
-      wanted.timestamp = timestamp;
+      auto& query = request.topics.back().partitions.emplace_back();
+      query.partition_index = static_cast<int32_t>(index);
+      query.timestamp = timestamp;
     }
   }
-  runtime::Scope asking;
-  for (auto& [leader, of_leader] : requests)
-    asking.spawn(ask_for_offsets(examination, leader, std::move(of_leader), kind));
-  co_await asking.join();
+  runtime::Scope scope;
+  for (auto& [leader, leader_requests] : requests)
+    scope.spawn(fetch_offsets(examination, leader, std::move(leader_requests), kind));
+  co_await scope.join();
 }
 
-task<void> look_at_settings(Examination& examination) {
-  std::vector<std::string> wanted{"min.insync.replicas",
-                                  "unclean.leader.election.enable",
-                                  "cleanup.policy",
-                                  "retention.ms",
-                                  "retention.bytes",
-                                  "segment.bytes",
-                                  std::string(client::takes_dead_letters_config)};
-  for (const std::string& name : schedule_config_names()) wanted.push_back(name);
-  for (const char* name : retired_delivery_configs) wanted.emplace_back(name);
-  std::vector<std::string> refused;
-  auto next = examination.facts.topics.begin();
-  while (next != examination.facts.topics.end()) {
+task<void> collect_configs(Examination& examination) {
+  std::vector<std::string> config_names{"min.insync.replicas",
+                                        "unclean.leader.election.enable",
+                                        "cleanup.policy",
+                                        "retention.ms",
+                                        "retention.bytes",
+                                        "segment.bytes",
+                                        std::string(client::dead_letter_enable_config)};
+  for (const std::string& name : schedule_config_names()) config_names.push_back(name);
+  for (const char* name : retired_delivery_configs) config_names.emplace_back(name);
+  std::vector<std::string> unauthorized;
+  auto next = examination.snapshot.topics.begin();
+  while (next != examination.snapshot.topics.end()) {
     std::vector<std::string> names;
-    for (; next != examination.facts.topics.end() && names.size() < topics_per_request; ++next)
+    for (; next != examination.snapshot.topics.end() && names.size() < topics_per_request; ++next)
       names.push_back(next->first);
-    auto configs = co_await client::configs_of_topics(examination.cluster, std::move(names), wanted, &refused);
-    if (!configs) co_return examination.miss(configs.error().message, "topic configs");
-    for (auto& [name, settings] : *configs) examination.facts.topics[name].settings = std::move(settings);
+    auto configs =
+        co_await client::describe_topic_configs(examination.cluster, std::move(names), config_names, &unauthorized);
+    if (!configs) co_return examination.record_skipped(configs.error().message, "topic configs");
+    for (auto& [name, settings] : *configs) examination.snapshot.topics[name].settings = std::move(settings);
   }
-  for (const std::string& name : refused)
-    examination.miss("not authorized to describe its configs (DESCRIBE_CONFIGS)", "topic " + name);
+  for (const std::string& name : unauthorized)
+    examination.record_skipped("not authorized to describe its configs (DESCRIBE_CONFIGS)", "topic " + name);
 }
 
-task<void> look_at_sizes(Examination& examination) {
-  runtime::Scope asking;
-  for (const auto& broker : examination.facts.brokers)
-    if (!broker.is_fenced && !examination.facts.silent_brokers.contains(broker.id))
-      asking.spawn(ask_for_sizes(examination, broker.id));
-  co_await asking.join();
+task<void> collect_sizes(Examination& examination) {
+  runtime::Scope scope;
+  for (const auto& broker : examination.snapshot.brokers)
+    if (!broker.is_fenced && !examination.snapshot.unresponsive_brokers.contains(broker.id))
+      scope.spawn(fetch_sizes(examination, broker.id));
+  co_await scope.join();
 }
 
 }  // namespace moldau::doctor

@@ -17,40 +17,42 @@ using client::TopicPartition;
 struct Examination {
   client::Cluster& cluster;
   ExaminationOptions options;
-  Facts facts;
+  ClusterSnapshot snapshot;
 
-  void miss(const std::string& reason, const std::string& name) { facts.unseen[reason].insert(name); }
+  void record_skipped(const std::string& reason, const std::string& name) {
+    snapshot.not_examined[reason].insert(name);
+  }
   // An unresponsive broker is not queried again.
-  void note_failure(int32_t broker_id, const client::Error& error);
-  [[nodiscard]] bool is_silent(const TopicPartition& partition) const {
-    const auto& leaders = facts.topics.at(partition.topic).metadata.partitions;
-    return facts.silent_brokers.contains(leaders[static_cast<size_t>(partition.partition)].leader_id);
+  void record_failure(int32_t broker_id, const client::Error& error);
+  [[nodiscard]] bool is_leader_unresponsive(const TopicPartition& partition) const {
+    const auto& leaders = snapshot.topics.at(partition.topic).metadata.partitions;
+    return snapshot.unresponsive_brokers.contains(leaders[static_cast<size_t>(partition.partition)].leader_id);
   }
 };
 
 enum class OffsetKind : uint8_t { end, start, first_in_window };
 // Collects offsets for every partition that has a leader. Call in OffsetKind declaration order.
-task<void> look_at_offsets(Examination& examination, OffsetKind kind);
-task<void> look_at_settings(Examination& examination);
+task<void> collect_offsets(Examination& examination, OffsetKind kind);
+task<void> collect_configs(Examination& examination);
 // The size of each partition on its leader's disk.
-task<void> look_at_sizes(Examination& examination);
+task<void> collect_sizes(Examination& examination);
 // Collects out-of-sync replicas on running brokers. The second pass drops those that have rejoined the ISR.
-task<void> look_at_lagging_replicas(Examination& examination);
-task<void> look_at_lagging_replicas_again(Examination& examination);
+task<void> collect_lagging_replicas(Examination& examination);
+task<void> recheck_lagging_replicas(Examination& examination);
 // Collects producers that use acks=0, acks=1 or large batches. Only Moldau brokers track them.
-task<void> look_at_writers(Examination& examination);
+task<void> collect_writers(Examination& examination);
 // Collects the status of schedule topics. Call after collecting configs and writers.
-task<void> look_at_schedules(Examination& examination);
+task<void> collect_schedules(Examination& examination);
 
 // Collects members and committed offsets of all groups. The second pass moves the earlier offsets to
 // `committed_before`.
-task<void> look_at_groups(Examination& examination);
+task<void> collect_groups(Examination& examination);
 // Commits and rebalances within the window, from __consumer_offsets.
-task<void> look_at_group_history(Examination& examination);
+task<void> collect_group_history(Examination& examination);
 // Collects dead letters and the dead-letter configs of share groups.
-task<void> look_at_dead_letters(Examination& examination);
+task<void> collect_dead_letters(Examination& examination);
 // Collects the next unconsumed record of stalled or lagging groups.
-task<void> look_at_unread_records(Examination& examination);
+task<void> collect_unread_records(Examination& examination);
 
 // Samples the newest records of the busiest topics.
 task<void> sample_records(Examination& examination);

@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view missing_voters = "missing voters";
 
 // Only a dynamic quorum has voter directory ids (KIP-853).
-std::vector<std::string> cure_of_voter(const client::QuorumDescription& quorum, int32_t id) {
+std::vector<std::string> voter_remedies(const client::QuorumDescription& quorum, int32_t id) {
   using client::QuorumReplica;
   if (std::ranges::find(quorum.voters, id, &QuorumReplica::id)->directory_id.is_zero())
     return {"Start the controller",
@@ -31,9 +31,9 @@ std::vector<std::string> cure_of_voter(const client::QuorumDescription& quorum, 
 
 }  // namespace
 
-Findings find_missing_voters(const Facts& facts) {
-  const size_t voters = facts.quorum.voters.size();
-  const std::vector<int32_t> missing = facts.quorum.missing_voters();
+Findings find_missing_voters(const ClusterSnapshot& snapshot) {
+  const size_t voters = snapshot.quorum.voters.size();
+  const std::vector<int32_t> missing = snapshot.quorum.missing_voters();
   const size_t present = voters - missing.size();
   const size_t majority = voters / 2 + 1;
   Findings findings;
@@ -45,14 +45,14 @@ Findings find_missing_voters(const Facts& facts) {
                                 present <= majority ? ": losing another voter makes the cluster unavailable" : ""),
          .evidence = {fmt::format("{} of {} voters are replicating the metadata log; a majority is {}", present, voters,
                                   majority)},
-         .cure = cure_of_voter(facts.quorum, id)});
+         .remedies = voter_remedies(snapshot.quorum, id)});
   if (voters == 2 && missing.empty())
     findings.push_back(
         {.severity = Severity::warning,
          .pitfall = missing_voters,
          .summary = "The metadata quorum has two voters: losing either makes the cluster unavailable",
-         .evidence = {fmt::format("Voters: {}, {}", facts.quorum.voters[0].id, facts.quorum.voters[1].id)},
-         .cure = {"Start a third controller, then: moldau cluster add-voter ID"}});
+         .evidence = {fmt::format("Voters: {}, {}", snapshot.quorum.voters[0].id, snapshot.quorum.voters[1].id)},
+         .remedies = {"Start a third controller, then: moldau cluster add-voter ID"}});
   return findings;
 }
 

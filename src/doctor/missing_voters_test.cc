@@ -13,30 +13,30 @@ using ::testing::IsEmpty;
 
 struct MissingVoters : ::testing::Test {
   MissingVoters() {
-    facts.quorum.leader_id = 1;
-    for (int32_t id = 1; id <= 3; ++id) facts.quorum.voters.push_back({.id = id, .last_fetch_ms = test_now_ms});
+    snapshot.quorum.leader_id = 1;
+    for (int32_t id = 1; id <= 3; ++id) snapshot.quorum.voters.push_back({.id = id, .last_fetch_ms = test_now_ms});
   }
-  FactsForTest facts;
+  SnapshotForTest snapshot;
 };
 
 TEST_F(MissingVoters, static_voter_is_replaced_without_reconfiguration) {
-  EXPECT_THAT(find_missing_voters(facts), IsEmpty());
-  facts.quorum.voters[2].last_fetch_ms = -1;
-  const Finding found = diagnose(facts).at(0);
+  EXPECT_THAT(find_missing_voters(snapshot), IsEmpty());
+  snapshot.quorum.voters[2].last_fetch_ms = -1;
+  const Finding found = diagnose(snapshot).at(0);
   EXPECT_EQ(found.summary,
             "Voter 3 of the metadata quorum is missing: losing another voter makes the cluster unavailable");
-  EXPECT_THAT(found.cure, Contains(HasSubstr("controller.quorum.voters")));
+  EXPECT_THAT(found.remedies, Contains(HasSubstr("controller.quorum.voters")));
 }
 
 TEST_F(MissingVoters, dynamic_voter_with_new_directory_id_must_be_added_again) {
-  facts.quorum.voters[2] = {.id = 3, .directory_id = {7, 7}, .last_fetch_ms = test_now_ms - minute_ms};
-  facts.quorum.observers = {{.id = 3, .directory_id = {8, 8}}};
-  EXPECT_THAT(find_missing_voters(facts).at(0).cure, ElementsAre(HasSubstr("remove-voter 3, then")));
+  snapshot.quorum.voters[2] = {.id = 3, .directory_id = {7, 7}, .last_fetch_ms = test_now_ms - minute_ms};
+  snapshot.quorum.observers = {{.id = 3, .directory_id = {8, 8}}};
+  EXPECT_THAT(find_missing_voters(snapshot).at(0).remedies, ElementsAre(HasSubstr("remove-voter 3, then")));
 }
 
 TEST_F(MissingVoters, still_warns_after_shrinking_to_two_voters) {
-  facts.quorum.voters.pop_back();
-  EXPECT_THAT(find_missing_voters(facts).at(0).summary, HasSubstr("two voters"));
+  snapshot.quorum.voters.pop_back();
+  EXPECT_THAT(find_missing_voters(snapshot).at(0).summary, HasSubstr("two voters"));
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ int32_t by_crc32(ByteView key, int32_t count) {
 // The absolute value of the signed hash modulo the partition count.
 int32_t by_fnv1a(ByteView key, int32_t count) {
   uint32_t hash = 2'166'136'261U;
-  for (const std::byte one : key) hash = (hash ^ std::to_integer<uint32_t>(one)) * 16'777'619U;
+  for (const std::byte octet : key) hash = (hash ^ std::to_integer<uint32_t>(octet)) * 16'777'619U;
   const int32_t remainder = static_cast<int32_t>(hash) % count;
   return remainder < 0 ? -remainder : remainder;
 }

@@ -16,39 +16,40 @@ namespace {
 
 constexpr size_t storm_rebalances = 6;  // within the window
 
-struct Story {
+struct CauseDescription {
   RebalanceCause cause;
-  std::string_view what;
+  std::string_view text;
 };
-constexpr std::array stories{
-    Story{RebalanceCause::poll_timeout, "a member exceeded max.poll.interval.ms"},
-    Story{RebalanceCause::came_back, "a member left and rejoined after a restart or session timeout"},
-    Story{RebalanceCause::left, "a member left"}, Story{RebalanceCause::joined, "a member joined"},
-    Story{RebalanceCause::unchanged, "subscriptions or partitions changed, but membership did not"}};
+constexpr std::array cause_descriptions{
+    CauseDescription{RebalanceCause::poll_timeout, "a member exceeded max.poll.interval.ms"},
+    CauseDescription{RebalanceCause::rejoined, "a member left and rejoined after a restart or session timeout"},
+    CauseDescription{RebalanceCause::left, "a member left"},
+    CauseDescription{RebalanceCause::joined, "a member joined"},
+    CauseDescription{RebalanceCause::unchanged, "subscriptions or partitions changed, but membership did not"}};
 
 // A crash loop on a poison record is reported separately.
-bool is_crash_loop(const Facts& facts, const GroupFacts& group) {
-  return std::ranges::any_of(group.positions, [&](const auto& one) {
-    const auto standstill = standstill_of(facts, group, one.first, one.second);
-    return standstill && standstill->comebacks > 0;
+bool is_crash_loop(const ClusterSnapshot& snapshot, const GroupSnapshot& group) {
+  return std::ranges::any_of(group.positions, [&](const auto& entry) {
+    const auto stall = find_consumer_stall(snapshot, group, entry.first, entry.second);
+    return stall && stall->rejoins > 0;
   });
 }
 
 // Clients whose members were all replaced at most once, as in a rolling restart.
-std::set<Identity> replaced_once(const GroupFacts& group) {
-  std::set<Identity> calm;
+std::set<Identity> replaced_once(const GroupSnapshot& group) {
+  std::set<Identity> stable_clients;
   for (const auto& [client, turnover] : turnover_since(group, 0))
-    if (turnover.members.size() <= 2 * turnover.most) calm.insert(client);
-  return calm;
+    if (turnover.members.size() <= 2 * turnover.max_concurrent) stable_clients.insert(client);
+  return stable_clients;
 }
 
-std::string cure_of(RebalanceCause cause, const GenerationMember& member) {
+std::string rebalance_remedy(RebalanceCause cause, const GenerationMember& member) {
   switch (cause) {
     case RebalanceCause::poll_timeout:
       return fmt::format(
           "Lower max.poll.records, or raise max.poll.interval.ms (now {}) above the longest processing time per poll",
-          duration_text(member.max_poll_interval_ms));
-    case RebalanceCause::came_back:
+          format_duration(member.max_poll_interval_ms));
+    case RebalanceCause::rejoined:
       return "Check the consumer's log for the cause of the restarts. With static membership (group.instance.id), a "
              "restart within session.timeout.ms causes no rebalance";
     case RebalanceCause::left:
@@ -63,47 +64,48 @@ std::string cure_of(RebalanceCause cause, const GenerationMember& member) {
 
 }  // namespace
 
-Findings find_rebalance_storms(const Facts& facts) {
+Findings find_rebalance_storms(const ClusterSnapshot& snapshot) {
   Findings findings;
-  for (const auto& [id, group] : facts.groups) {
+  for (const auto& [id, group] : snapshot.groups) {
     const std::vector<Rebalance> rebalances = rebalances_of(group);
     // Neither scaling up nor a rolling restart counts as a storm.
-    const std::set<Identity> calm = replaced_once(group);
-    const auto restless = std::ranges::count_if(rebalances, [&calm](const Rebalance& one) {
-      return one.cause == RebalanceCause::unchanged ||
-             (one.cause != RebalanceCause::joined && !calm.contains(identity_of(one.member)));
+    const std::set<Identity> stable_clients = replaced_once(group);
+    const auto churn = std::ranges::count_if(rebalances, [&stable_clients](const Rebalance& entry) {
+      return entry.cause == RebalanceCause::unchanged ||
+             (entry.cause != RebalanceCause::joined && !stable_clients.contains(identity_of(entry.member)));
     });
-    if (static_cast<size_t>(restless) < storm_rebalances || is_crash_loop(facts, group)) continue;
+    if (static_cast<size_t>(churn) < storm_rebalances || is_crash_loop(snapshot, group)) continue;
     const int64_t first_ms = rebalances.front().time_ms;
     const int64_t last_ms = rebalances.back().time_ms;
     // The storm is over if the time since the last rebalance far exceeds the average interval.
-    if (facts.now_ms - last_ms > 3 * (last_ms - first_ms) / static_cast<int64_t>(rebalances.size()) + 60'000) continue;
+    if (snapshot.now_ms - last_ms > 3 * (last_ms - first_ms) / static_cast<int64_t>(rebalances.size()) + 60'000)
+      continue;
     Finding& finding =
         findings.emplace_back(Finding{.severity = Severity::warning,
                                       .pitfall = "rebalance storm",
                                       .subject = {.group = id},
                                       .summary = fmt::format("Group {} rebalanced {} times within {}", id,
-                                                             rebalances.size(), duration_text(last_ms - first_ms))});
-    size_t most = 0;
-    for (const Story& story : stories) {
+                                                             rebalances.size(), format_duration(last_ms - first_ms))});
+    size_t max_count = 0;
+    for (const CauseDescription& description : cause_descriptions) {
       std::map<std::string, int64_t> members;
       size_t count = 0;
       const Rebalance* last = nullptr;
-      for (const Rebalance& one : rebalances) {
-        if (one.cause != story.cause) continue;
+      for (const Rebalance& entry : rebalances) {
+        if (entry.cause != description.cause) continue;
         ++count;
-        last = &one;
-        ++members[fmt::format("{} at {}", one.member.client_id, one.member.host)];
+        last = &entry;
+        ++members[fmt::format("{} at {}", entry.member.client_id, entry.member.host)];
       }
       if (count == 0) continue;
       std::vector<std::string> names;
-      if (story.cause != RebalanceCause::unchanged)
+      if (description.cause != RebalanceCause::unchanged)
         for (const auto& [name, times] : members) names.push_back(name);
-      finding.evidence.push_back(
-          fmt::format("{}: {}{}{}", counted(count, "time"), story.what, names.empty() ? "" : ": ", list_of(names)));
-      if (count <= most) continue;
-      most = count;
-      finding.cure = {cure_of(story.cause, last->member)};
+      finding.evidence.push_back(fmt::format("{}: {}{}{}", pluralize(count, "time"), description.text,
+                                             names.empty() ? "" : ": ", list_of(names)));
+      if (count <= max_count) continue;
+      max_count = count;
+      finding.remedies = {rebalance_remedy(description.cause, last->member)};
     }
     if (group.positions.empty())
       finding.evidence.emplace_back(

@@ -27,19 +27,19 @@ struct RebalanceTest : ::testing::Test {
   }
   [[nodiscard]] std::vector<RebalanceCause> causes() const {
     std::vector<RebalanceCause> all;
-    for (const Rebalance& one : rebalances_of(group)) all.push_back(one.cause);
+    for (const Rebalance& entry : rebalances_of(group)) all.push_back(entry.cause);
     return all;
   }
 
-  FactsForTest facts;
-  GroupFacts& group = facts.groups["billing"];
+  SnapshotForTest snapshot;
+  GroupSnapshot& group = snapshot.groups["billing"];
   int64_t now_ms = test_now_ms - 5 * minute_ms;
 };
 
 TEST(ClientId, is_stable_across_kafka_streams_restarts) {
-  EXPECT_EQ(lasting_client_id("bills-3f2504e0-4f89-41d3-9a0c-0305e82c3301-StreamThread-1-consumer"),
+  EXPECT_EQ(stable_client_id("bills-3f2504e0-4f89-41d3-9a0c-0305e82c3301-StreamThread-1-consumer"),
             "bills-*-StreamThread-1-consumer");
-  EXPECT_EQ(lasting_client_id("billing-1"), "billing-1");
+  EXPECT_EQ(stable_client_id("billing-1"), "billing-1");
 }
 
 TEST_F(RebalanceTest, classifies_joins_leaves_and_rejoins) {
@@ -49,9 +49,9 @@ TEST_F(RebalanceTest, classifies_joins_leaves_and_rejoins) {
   rebalance({"a1", "c1"});
   rebalance({"a1", "c2"});  // replaced within one rebalance
   rebalance({"a1", "c2"});
-  EXPECT_THAT(causes(), ElementsAre(joined, left, joined, came_back, unchanged));
+  EXPECT_THAT(causes(), ElementsAre(joined, left, joined, rejoined, unchanged));
   rebalance({"a1", "c2", "b2"});
-  EXPECT_THAT(causes(), ElementsAre(joined, came_back, joined, came_back, unchanged, came_back));
+  EXPECT_THAT(causes(), ElementsAre(joined, rejoined, joined, rejoined, unchanged, rejoined));
 }
 
 TEST_F(RebalanceTest, detects_poll_timeouts) {
@@ -66,14 +66,14 @@ TEST_F(RebalanceTest, reports_storm_and_suggests_config) {
     rebalance({"a1", "b" + std::to_string(i)});
     rebalance({"a1"}, interval_ms + 100);
   }
-  facts.now_ms = now_ms;
-  const Findings found = find_rebalance_storms(facts);
+  snapshot.now_ms = now_ms;
+  const Findings found = find_rebalance_storms(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_THAT(found[0].summary, HasSubstr("rebalanced 7 times"));
   EXPECT_THAT(found[0].evidence[0], HasSubstr("7 times: a member exceeded max.poll.interval.ms: b at /10.0.0.1"));
-  EXPECT_THAT(found[0].cure[0], HasSubstr("max.poll.interval.ms (now 30.0 s)"));
-  facts.now_ms = now_ms + 8 * minute_ms;
-  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty()) << "the storm has ended";
+  EXPECT_THAT(found[0].remedies[0], HasSubstr("max.poll.interval.ms (now 30.0 s)"));
+  snapshot.now_ms = now_ms + 8 * minute_ms;
+  EXPECT_THAT(find_rebalance_storms(snapshot), IsEmpty()) << "the storm has ended";
 }
 
 TEST_F(RebalanceTest, ignores_rolling_restart) {
@@ -86,8 +86,8 @@ TEST_F(RebalanceTest, ignores_rolling_restart) {
     member += "-new";
     rebalance(members);
   }
-  facts.now_ms = now_ms;
-  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty());
+  snapshot.now_ms = now_ms;
+  EXPECT_THAT(find_rebalance_storms(snapshot), IsEmpty());
 }
 
 TEST_F(RebalanceTest, ignores_group_scaling_up) {
@@ -96,8 +96,8 @@ TEST_F(RebalanceTest, ignores_group_scaling_up) {
     members.emplace_back(member);
     rebalance(members);
   }
-  facts.now_ms = now_ms;
-  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty());
+  snapshot.now_ms = now_ms;
+  EXPECT_THAT(find_rebalance_storms(snapshot), IsEmpty());
 }
 
 }  // namespace

@@ -19,63 +19,63 @@ std::vector<GenerationMember> without(const std::vector<GenerationMember>& membe
 }
 
 // The timeout fires after the interval; allow extra time for the rebalance itself.
-bool is_poll_timeout(const GenerationMember& member, int64_t stayed_ms) {
+bool is_poll_timeout(const GenerationMember& member, int64_t membership_ms) {
   const int64_t interval_ms = member.max_poll_interval_ms;
-  return interval_ms > 0 && stayed_ms >= interval_ms && stayed_ms < interval_ms + interval_ms / 4 + 5'000;
+  return interval_ms > 0 && membership_ms >= interval_ms && membership_ms < interval_ms + interval_ms / 4 + 5'000;
 }
 
 }  // namespace
 
-std::string lasting_client_id(std::string client_id) {
+std::string stable_client_id(std::string client_id) {
   static const re2::RE2 uuid("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
   re2::RE2::GlobalReplace(&client_id, uuid, "*");
   return client_id;
 }
 
-std::map<Identity, Turnover> turnover_since(const GroupFacts& group, int64_t since_ms) {
+std::map<Identity, Turnover> turnover_since(const GroupSnapshot& group, int64_t since_ms) {
   std::map<Identity, Turnover> turnover;
   for (const Generation& generation : group.generations) {
     if (generation.time_ms < since_ms) continue;
-    std::map<Identity, size_t> now;
+    std::map<Identity, size_t> current;
     for (const GenerationMember& member : generation.members) {
-      Turnover& of_client = turnover[identity_of(member)];
-      of_client.members.insert(member.id);
-      of_client.most = std::max(of_client.most, ++now[identity_of(member)]);
+      Turnover& client_turnover = turnover[identity_of(member)];
+      client_turnover.members.insert(member.id);
+      client_turnover.max_concurrent = std::max(client_turnover.max_concurrent, ++current[identity_of(member)]);
     }
   }
   return turnover;
 }
 
-std::vector<Rebalance> rebalances_of(const GroupFacts& group) {
+std::vector<Rebalance> rebalances_of(const GroupSnapshot& group) {
   std::vector<Rebalance> rebalances;
   std::map<std::string, int64_t> joined_ms;  // by member id
   std::map<Identity, size_t> departures;     // rebalance index for each client that left and may rejoin
   for (size_t i = 0; i < group.generations.size(); ++i) {
-    const Generation& now = group.generations[i];
-    for (const GenerationMember& member : now.members) joined_ms.emplace(member.id, now.time_ms);
+    const Generation& current = group.generations[i];
+    for (const GenerationMember& member : current.members) joined_ms.emplace(member.id, current.time_ms);
     if (i == 0) continue;
-    const Generation& before = group.generations[i - 1];
-    Rebalance& rebalance = rebalances.emplace_back(Rebalance{.time_ms = now.time_ms});
-    const auto blame = [&rebalance](RebalanceCause cause, const GenerationMember& member) {
+    const Generation& previous = group.generations[i - 1];
+    Rebalance& rebalance = rebalances.emplace_back(Rebalance{.time_ms = current.time_ms});
+    const auto set_cause = [&rebalance](RebalanceCause cause, const GenerationMember& member) {
       if (rebalance.cause == RebalanceCause::unchanged) {
         rebalance.cause = cause;
         rebalance.member = member;
       }
     };
-    for (const GenerationMember& member : without(before.members, now.members)) {
-      const bool is_timeout = is_poll_timeout(member, now.time_ms - joined_ms[member.id]);
+    for (const GenerationMember& member : without(previous.members, current.members)) {
+      const bool is_timeout = is_poll_timeout(member, current.time_ms - joined_ms[member.id]);
       departures[identity_of(member)] = rebalances.size() - 1;
-      blame(is_timeout ? RebalanceCause::poll_timeout : RebalanceCause::left, member);
+      set_cause(is_timeout ? RebalanceCause::poll_timeout : RebalanceCause::left, member);
     }
-    for (const GenerationMember& member : without(now.members, before.members)) {
+    for (const GenerationMember& member : without(current.members, previous.members)) {
       const auto departure = departures.find(identity_of(member));
       if (departure == departures.end()) {
-        blame(RebalanceCause::joined, member);
+        set_cause(RebalanceCause::joined, member);
         continue;
       }
       Rebalance& left = rebalances[departure->second];
-      if (left.cause == RebalanceCause::left) left.cause = RebalanceCause::came_back;
-      blame(left.cause, member);
+      if (left.cause == RebalanceCause::left) left.cause = RebalanceCause::rejoined;
+      set_cause(left.cause, member);
       departures.erase(departure);
     }
   }

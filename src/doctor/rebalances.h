@@ -14,7 +14,7 @@ namespace moldau::doctor {
 enum class RebalanceCause : uint8_t {
   joined,        // a new member joined
   left,          // a member left and has not rejoined
-  came_back,     // same client id and host with a new member id, after a restart or removal
+  rejoined,      // same client id and host with a new member id, after a restart or removal
   poll_timeout,  // the member left after about max.poll.interval.ms
   unchanged,     // the same members: a subscription or a topic's partitions changed
 };
@@ -30,16 +30,16 @@ using Identity = std::pair<std::string, std::string>;
 [[nodiscard]] inline Identity identity_of(const GenerationMember& member) { return {member.client_id, member.host}; }
 
 // Replaces UUIDs in a client id with "*", because Kafka Streams generates a new one on each start.
-[[nodiscard]] std::string lasting_client_id(std::string client_id);
+[[nodiscard]] std::string stable_client_id(std::string client_id);
 
 // Member turnover for one client identity.
 struct Turnover {
   std::set<std::string> members;
-  size_t most = 0;  // peak number of members
+  size_t max_concurrent = 0;  // peak number of members
 };
-[[nodiscard]] std::map<Identity, Turnover> turnover_since(const GroupFacts& group, int64_t since_ms);
+[[nodiscard]] std::map<Identity, Turnover> turnover_since(const GroupSnapshot& group, int64_t since_ms);
 
 // Returns the rebalances after the first known generation, oldest first.
-[[nodiscard]] std::vector<Rebalance> rebalances_of(const GroupFacts& group);
+[[nodiscard]] std::vector<Rebalance> rebalances_of(const GroupSnapshot& group);
 
 }  // namespace moldau::doctor

@@ -24,7 +24,7 @@ ScheduleSettings schedule_settings(const client::ConfigEntries& entries) {
     return entries.contains(name) && entries.at(name).value != from;
   };
   const bool has_target = differs(schedule_target_config, "");
-  const bool has_mark = client::number_in(entries, schedule_mark_config) == metadata::schedule_topic_mark;
+  const bool has_mark = client::config_as_number(entries, schedule_mark_config) == metadata::schedule_topic_mark;
   const bool is_schedule = has_target || (has_mark && text(timestamp_type_config) == "LogAppendTime");
   return {.is_schedule = is_schedule,
           .is_mirror = has_mark && !is_schedule,
@@ -57,16 +57,16 @@ std::set<std::string> delivery_headers_of(const client::FetchedRecord& record) {
 
 std::optional<std::string> advice_if_ignored(std::string_view header, std::string_view topic,
                                              const ScheduleSettings& settings) {
-  const std::string_view lanes = header == delivery::priority_header
-                                     ? " --set moldau.schedule.priorities=10 --set moldau.schedule.group=GROUP"
-                                     : "";
+  const std::string_view priority_flags = header == delivery::priority_header
+                                              ? " --set moldau.schedule.priorities=10 --set moldau.schedule.group=GROUP"
+                                              : "";
   if (!settings.is_schedule)
     return fmt::format(
         "Write to a schedule topic instead. To create one: moldau topic create {0}.scheduled --deliver-to {0}{1}",
-        topic, lanes);
+        topic, priority_flags);
   // A topic that lost its target config also lost its priorities, and both are restored together.
-  if (!lanes.empty() && settings.has_target && !settings.has_priorities)
-    return fmt::format("Enable priorities: moldau topic alter {}{}", topic, lanes);
+  if (!priority_flags.empty() && settings.has_target && !settings.has_priorities)
+    return fmt::format("Enable priorities: moldau topic alter {}{}", topic, priority_flags);
   return std::nullopt;
 }
 

@@ -13,9 +13,9 @@ using ::testing::IsEmpty;
 
 // The schedule topic `later`, which has pending records, and its target `orders`.
 struct Schedules : ::testing::Test {
-  FactsForTest facts;
-  TopicFacts& target = facts.add_topic("orders", 2);
-  TopicFacts& topic = facts.add_topic("later", 2);
+  SnapshotForTest snapshot;
+  TopicSnapshot& target = snapshot.add_topic("orders", 2);
+  TopicSnapshot& topic = snapshot.add_topic("later", 2);
 
   Schedules() {
     set(schedule_target_config, "orders");
@@ -30,13 +30,13 @@ struct Schedules : ::testing::Test {
     topic.schedules[0].awaits_group = true;
   }
   Finding only_finding() const {
-    const Findings findings = diagnose(facts);
+    const Findings findings = diagnose(snapshot);
     EXPECT_EQ(findings.size(), 1u);
     return findings.empty() ? Finding{} : findings.front();
   }
 };
 
-TEST_F(Schedules, ignores_pending_records) { EXPECT_THAT(diagnose(facts), IsEmpty()); }
+TEST_F(Schedules, ignores_pending_records) { EXPECT_THAT(diagnose(snapshot), IsEmpty()); }
 
 TEST_F(Schedules, detects_stall_without_topic_configs) {
   topic.settings.clear();
@@ -45,23 +45,23 @@ TEST_F(Schedules, detects_stall_without_topic_configs) {
 }
 
 TEST_F(Schedules, reports_unlisted_target_only_if_delivery_stalls) {
-  facts.topics.erase("orders");
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  snapshot.topics.erase("orders");
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
   topic.schedules[0].stall = "no target";
-  EXPECT_THAT(only_finding().cure, Contains("moldau topic create orders --partitions 2"));
+  EXPECT_THAT(only_finding().remedies, Contains("moldau topic create orders --partitions 2"));
 }
 
 TEST_F(Schedules, reports_target_with_too_few_partitions) {
-  facts.add_topic("orders", 1);
+  snapshot.add_topic("orders", 1);
   topic.schedules[1].stall = "no partition";
-  EXPECT_THAT(only_finding().cure, ElementsAre("moldau topic alter orders --partitions 2"));
+  EXPECT_THAT(only_finding().remedies, ElementsAre("moldau topic alter orders --partitions 2"));
 }
 
 TEST_F(Schedules, reports_lost_target_config_unless_leader_still_delivers) {
   topic.settings.erase(schedule_target_config);
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
   topic.schedules[0].stall = topic.schedules[1].stall = "no target";
-  EXPECT_THAT(only_finding().cure, Contains(HasSubstr("in ONE command")));
+  EXPECT_THAT(only_finding().remedies, Contains(HasSubstr("in ONE command")));
 }
 
 TEST_F(Schedules, kafka_leader_is_critical_with_finite_retention) {
@@ -85,46 +85,46 @@ TEST_F(Schedules, reports_undeliverable_records_with_reason) {
 
 TEST_F(Schedules, schedule_group_must_exist) {
   set("moldau.schedule.group", "workers");
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
   await_group();
   EXPECT_THAT(only_finding().summary, HasSubstr("workers, which does not exist"));
-  facts.unseen["COORDINATOR_LOAD_IN_PROGRESS"] = {"group workers"};
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  snapshot.not_examined["COORDINATOR_LOAD_IN_PROGRESS"] = {"group workers"};
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
 }
 
 TEST_F(Schedules, schedule_group_needs_members_or_commits) {
   await_group();
-  GroupFacts& group = facts.add_group("workers", place, 1'000);
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  GroupSnapshot& group = snapshot.add_group("workers", test_partition, 1'000);
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
   group.description.members.clear();
   EXPECT_THAT(only_finding().summary, HasSubstr("has no members"));
-  group.positions[place].commits = {{test_now_ms - 10'000, 1'000}};
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  group.positions[test_partition].commits = {{test_now_ms - 10'000, 1'000}};
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
 }
 
 TEST_F(Schedules, schedule_group_consuming_other_topic_is_a_notice) {
   await_group();
-  facts.add_group("workers", {"later", 0}, 1'000);
+  snapshot.add_group("workers", {"later", 0}, 1'000);
   EXPECT_EQ(only_finding().severity, Severity::notice);
 }
 
 TEST_F(Schedules, suggests_removing_retired_configs) {
   target.settings["moldau.delivery.delay.ms"] = {};
-  EXPECT_THAT(only_finding().cure, Contains("moldau topic alter orders --unset moldau.delivery.delay.ms"));
+  EXPECT_THAT(only_finding().remedies, Contains("moldau topic alter orders --unset moldau.delivery.delay.ms"));
 }
 
 TEST_F(Schedules, reports_delivery_headers_on_regular_topic) {
   topic.delivery_headers = target.delivery_headers = {{"moldau.deliver.at", 2}};
-  EXPECT_THAT(only_finding().cure, ElementsAre(HasSubstr("--deliver-to orders")));
+  EXPECT_THAT(only_finding().remedies, ElementsAre(HasSubstr("--deliver-to orders")));
   target.settings.clear();  // unknown
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
 }
 
 TEST_F(Schedules, priority_header_requires_priorities_config) {
   topic.delivery_headers = {{"moldau.deliver.at", 2}, {"moldau.priority", 1}};
   EXPECT_THAT(only_finding().evidence, ElementsAre("moldau.priority in 1 sampled record"));
   set("moldau.schedule.priorities", "3");
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
 }
 
 TEST_F(Schedules, ignores_mirrored_schedule_topic) {
@@ -132,7 +132,7 @@ TEST_F(Schedules, ignores_mirrored_schedule_topic) {
   set("message.timestamp.type", "CreateTime");
   topic.schedules.clear();
   topic.delivery_headers = {{"moldau.deliver.at", 2}};
-  EXPECT_THAT(diagnose(facts), IsEmpty());
+  EXPECT_THAT(diagnose(snapshot), IsEmpty());
 }
 
 TEST(DeliveryHeaders, excludes_leftover_and_dead_letter_headers) {

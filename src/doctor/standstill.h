@@ -8,17 +8,18 @@
 namespace moldau::doctor {
 
 // Whether the partition is assigned to a member of the group.
-[[nodiscard]] bool is_assigned(const GroupFacts& group, const client::TopicPartition& partition);
+[[nodiscard]] bool is_assigned(const GroupSnapshot& group, const client::TopicPartition& partition);
 
-struct Standstill {
+struct ConsumerStall {
   int64_t since_ms = -1;  // the stall may be older if it began before the window
-  size_t comebacks = 0;   // number of times members left and rejoined since then
+  size_t rejoins = 0;     // number of times members left and rejoined since then
   // The max.poll.interval.ms value if poll timeouts caused most rejoins, otherwise 0.
   int64_t exceeded_poll_interval_ms = 0;
 };
 
-[[nodiscard]] std::optional<Standstill> standstill_of(const Facts& facts, const GroupFacts& group,
-                                                      const client::TopicPartition& partition,
-                                                      const ReadPosition& position);
+[[nodiscard]] std::optional<ConsumerStall> find_consumer_stall(const ClusterSnapshot& snapshot,
+                                                               const GroupSnapshot& group,
+                                                               const client::TopicPartition& partition,
+                                                               const ReadPosition& position);
 
 }  // namespace moldau::doctor

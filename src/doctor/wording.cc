@@ -13,7 +13,8 @@ std::string text_of(const client::TopicPartition& partition) {
 std::string list_of(const std::vector<std::string>& names, size_t shown) {
   std::string text;
   for (size_t i = 0; i < std::min(names.size(), shown); ++i) text += (i == 0 ? "" : ", ") + names[i];
-  if (names.size() > shown) text += fmt::format(" and {} more", count_text(static_cast<int64_t>(names.size() - shown)));
+  if (names.size() > shown)
+    text += fmt::format(" and {} more", format_count(static_cast<int64_t>(names.size() - shown)));
   return text;
 }
 

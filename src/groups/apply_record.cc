@@ -12,39 +12,39 @@ namespace moldau::groups {
 namespace {
 
 // Whether the append has already saved the group's previous state, which is restored if the append fails.
-bool is_saved(const InFlight& append, const std::string& id) {
-  return std::ranges::any_of(append.removed_groups, [&](const auto& one) { return one->id == id; });
+bool is_saved(const InFlightAppend& append, const std::string& id) {
+  return std::ranges::any_of(append.removed_groups, [&](const auto& entry) { return entry->id == id; });
 }
 
-void save(InFlight* append, std::unique_ptr<Group> group) {
+void save(InFlightAppend* append, std::unique_ptr<Group> group) {
   if (append != nullptr && !is_saved(*append, group->id)) append->removed_groups.push_back(std::move(group));
 }
 
-void save_pending(InFlight* append, std::vector<PendingBefore> pending) {
+void save_pending(InFlightAppend* append, std::vector<PendingOffsetUndo> pending) {
   if (append != nullptr) std::ranges::move(pending, std::back_inserter(append->pending));
 }
 
-Group& put_group(ShardState& shard, const std::string& id, InFlight* append) {
-  auto& place = shard.groups[id];
-  if (place) save(append, std::move(place));
-  place = std::make_unique<Group>();
-  place->id = id;
+Group& put_group(ShardState& shard, const std::string& id, InFlightAppend* append) {
+  auto& slot = shard.groups[id];
+  if (slot) save(append, std::move(slot));
+  slot = std::make_unique<Group>();
+  slot->id = id;
   if (append != nullptr) {
-    place->created_by = append->id;
+    slot->created_by = append->id;
     append->created_groups.push_back(id);
   }
-  return *place;
+  return *slot;
 }
 
-void remove_group(ShardState& shard, const std::string& id, InFlight* append) {
-  const auto at = shard.groups.find(id);
-  if (at == shard.groups.end()) return;
+void remove_group(ShardState& shard, const std::string& id, InFlightAppend* append) {
+  const auto it = shard.groups.find(id);
+  if (it == shard.groups.end()) return;
   shard.deadlines.cancel_group(id);
-  save(append, std::move(at->second));
-  shard.groups.erase(at);
+  save(append, std::move(it->second));
+  shard.groups.erase(it);
 }
 
-void apply_offset(ShardState& shard, OffsetRecord record, int64_t producer_id, InFlight* append) {
+void apply_offset(ShardState& shard, OffsetRecord record, int64_t producer_id, InFlightAppend* append) {
   const AppendId id = append == nullptr ? 0 : append->id;
   if (append != nullptr) append->offsets.push_back(record.key);
   if (!record.offset) return save_pending(append, shard.offsets.remove(record.key, id));
@@ -68,20 +68,20 @@ ClassicGroup restored_group(protocol::GroupMetadataValue value) {
   group.protocol_name = value.protocol;
   if (value.current_state_timestamp != -1) group.state_timestamp_ms = value.current_state_timestamp;
   group.state = group.previous_state = value.members.empty() ? ClassicState::empty : ClassicState::stable;
-  for (auto& written : value.members) {
-    const bool is_repeated = group.members.contains(written.member_id) ||
-                             (written.group_instance_id && group.static_members.contains(*written.group_instance_id));
-    if (is_repeated)
+  for (auto& stored : value.members) {
+    const bool is_duplicate = group.members.contains(stored.member_id) ||
+                              (stored.group_instance_id && group.static_members.contains(*stored.group_instance_id));
+    if (is_duplicate)
       continue;  // the coordinator never writes duplicates, but a corrupt record must not abort the process
     ClassicMember member;
-    member.id = std::move(written.member_id);
-    member.instance_id = std::move(written.group_instance_id);
-    member.client_id = std::move(written.client_id);
-    member.client_host = std::move(written.client_host);
-    member.session_timeout_ms = written.session_timeout;
-    member.rebalance_timeout_ms = written.rebalance_timeout == -1 ? written.session_timeout : written.rebalance_timeout;
-    member.protocols.push_back({value.protocol.value_or(""), std::move(written.subscription)});
-    member.assignment = std::move(written.assignment);
+    member.id = std::move(stored.member_id);
+    member.instance_id = std::move(stored.group_instance_id);
+    member.client_id = std::move(stored.client_id);
+    member.client_host = std::move(stored.client_host);
+    member.session_timeout_ms = stored.session_timeout;
+    member.rebalance_timeout_ms = stored.rebalance_timeout == -1 ? stored.session_timeout : stored.rebalance_timeout;
+    member.protocols.push_back({value.protocol.value_or(""), std::move(stored.subscription)});
+    member.assignment = std::move(stored.assignment);
     add_member(group, std::move(member), value.protocol_type);
   }
   if (!group.members.empty() && !group.protocol_name) group.protocol_name = "";
@@ -90,7 +90,7 @@ ClassicGroup restored_group(protocol::GroupMetadataValue value) {
   return group;
 }
 
-void apply_classic(ShardState& shard, ClassicGroupRecord record, InFlight* append) {
+void apply_classic(ShardState& shard, ClassicGroupRecord record, InFlightAppend* append) {
   if (!record.value) {
     if (find_classic(shard, record.group) != nullptr) remove_group(shard, record.group, append);
     return;
@@ -98,7 +98,7 @@ void apply_classic(ShardState& shard, ClassicGroupRecord record, InFlight* appen
   put_group(shard, record.group, append).kind = restored_group(std::move(*record.value));
 }
 
-void apply_consumer(ShardState& shard, const RecordOfConsumerGroup& record, InFlight* append) {
+void apply_consumer(ShardState& shard, const ParsedConsumerGroupRecord& record, InFlightAppend* append) {
   Group* group = find_group(shard, record.group);
   ConsumerGroup* consumer = as_consumer(group);
   if (consumer == nullptr) {
@@ -114,7 +114,7 @@ void apply_consumer(ShardState& shard, const RecordOfConsumerGroup& record, InFl
 
 // Applies a share group or streams group record.
 template <class Kind, class Record>
-void apply_newer(ShardState& shard, const Record& record, int16_t last_record, InFlight* append) {
+void apply_group_record(ShardState& shard, const Record& record, int16_t last_record, InFlightAppend* append) {
   Group* group = find_group(shard, record.group);
   Kind* kind = group == nullptr ? nullptr : std::get_if<Kind>(&group->kind);
   if (kind == nullptr) {
@@ -129,22 +129,22 @@ void apply_newer(ShardState& shard, const Record& record, int16_t last_record, I
 
 }  // namespace
 
-void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlight* append) {
-  std::vector<PendingBefore> ended = shard.offsets.end_transaction(producer_id);
+void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlightAppend* append) {
+  std::vector<PendingOffsetUndo> ended = shard.offsets.end_transaction(producer_id);
   if (committed) {
-    for (const PendingBefore& one : ended) {
+    for (const PendingOffsetUndo& entry : ended) {
       // The later record wins: keep an offset that was committed outside the transaction after the pending one.
-      const OffsetEntry* existing = shard.offsets.find(one.key.group, one.key.topic, one.key.partition);
-      if (existing != nullptr && existing->latest && existing->latest->sequence > one.offset->sequence) continue;
-      shard.offsets.put(one.key, *one.offset, append == nullptr ? 0 : append->id);
-      if (append != nullptr) append->offsets.push_back(one.key);
+      const OffsetEntry* existing = shard.offsets.find(entry.key.group, entry.key.topic, entry.key.partition);
+      if (existing != nullptr && existing->latest && existing->latest->sequence > entry.offset->sequence) continue;
+      shard.offsets.put(entry.key, *entry.offset, append == nullptr ? 0 : append->id);
+      if (append != nullptr) append->offsets.push_back(entry.key);
     }
   }
   save_pending(append, std::move(ended));
 }
 
 bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value, int64_t producer_id,
-                  InFlight* append) {
+                  InFlightAppend* append) {
   ++shard.replayed;
   auto parsed = parse_record(key, value);
   if (!parsed) {
@@ -152,17 +152,17 @@ bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value
     return false;
   }
   // A new leader serves the groups in its log immediately; only offsets stay hidden until their records are committed.
-  InFlight* const of_group = shard.phase == Phase::loading ? nullptr : append;
+  InFlightAppend* const group_append = shard.phase == Phase::loading ? nullptr : append;
   if (auto* offset = std::get_if<OffsetRecord>(&*parsed)) {
     apply_offset(shard, std::move(*offset), producer_id, append);
   } else if (auto* classic = std::get_if<ClassicGroupRecord>(&*parsed)) {
-    apply_classic(shard, std::move(*classic), of_group);
-  } else if (const auto* consumer = std::get_if<RecordOfConsumerGroup>(&*parsed)) {
-    apply_consumer(shard, *consumer, of_group);
-  } else if (const auto* share = std::get_if<RecordOfShareGroup>(&*parsed)) {
-    apply_newer<ShareGroup>(shard, *share, share_group_epoch_record, of_group);
-  } else if (const auto* streams = std::get_if<RecordOfStreamsGroup>(&*parsed)) {
-    apply_newer<StreamsGroup>(shard, *streams, streams_group_epoch_record, of_group);
+    apply_classic(shard, std::move(*classic), group_append);
+  } else if (const auto* consumer = std::get_if<ParsedConsumerGroupRecord>(&*parsed)) {
+    apply_consumer(shard, *consumer, group_append);
+  } else if (const auto* share = std::get_if<ParsedShareGroupRecord>(&*parsed)) {
+    apply_group_record<ShareGroup>(shard, *share, share_group_epoch_record, group_append);
+  } else if (const auto* streams = std::get_if<ParsedStreamsGroupRecord>(&*parsed)) {
+    apply_group_record<StreamsGroup>(shard, *streams, streams_group_epoch_record, group_append);
   } else {
     ++shard.unknown_records;
   }

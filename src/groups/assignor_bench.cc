@@ -24,10 +24,10 @@ AssignorInput new_group(int topics, Subscriptions subscriptions) {
   std::shared_ptr<const std::vector<Uuid>> subscribed;
   for (int i = 0; i < members; ++i) {
     if (!subscribed || subscriptions != Subscriptions::same) {
-      std::vector<Uuid> some;
+      std::vector<Uuid> subset;
       for (const auto& [topic, count] : input.partition_counts)
-        if (random() % 100 < percent) some.push_back(topic);
-      subscribed = std::make_shared<const std::vector<Uuid>>(std::move(some));
+        if (random() % 100 < percent) subset.push_back(topic);
+      subscribed = std::make_shared<const std::vector<Uuid>>(std::move(subset));
     }
     input.members.push_back({.id = "member-" + std::to_string(10'000 + i),
                              .instance_id = {},

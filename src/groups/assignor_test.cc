@@ -126,7 +126,7 @@ class RandomGroup {
         return;
       case 2:
         if (!same_subscriptions_)
-          members[static_cast<std::size_t>(pick(static_cast<int>(members.size())))].topics = some_topics();
+          members[static_cast<std::size_t>(pick(static_cast<int>(members.size())))].topics = random_topics();
         return;
       case 3:
         input_.partition_counts.begin()->second += pick(6);
@@ -140,12 +140,12 @@ class RandomGroup {
   }
 
  private:
-  int pick(int below) { return static_cast<int>(random_() % static_cast<uint32_t>(below)); }
+  int pick(int bound) { return static_cast<int>(random_() % static_cast<uint32_t>(bound)); }
 
   void add_topic() {
     input_.partition_counts.emplace(Uuid{pick(1000) - 500, pick(1000)}, 1 + pick(12));
     if (!same_subscriptions_) return;
-    const auto all = some_topics();
+    const auto all = random_topics();
     for (SubscribedMember& member : input_.members) member.topics = all;
   }
   void delete_topic(Uuid topic) {
@@ -158,13 +158,13 @@ class RandomGroup {
   }
   void add_member() {
     SubscribedMember member = subscriber("member-" + std::to_string(1000 + pick(9000)), {});
-    member.topics = some_topics();
+    member.topics = random_topics();
     if (pick(3) == 0) member.instance_id = member.id.substr(8);
     std::vector<SubscribedMember>& members = input_.members;
-    const auto place = std::ranges::lower_bound(members, member.id, {}, &SubscribedMember::id);
-    if (place == members.end() || place->id != member.id) members.insert(place, std::move(member));
+    const auto position = std::ranges::lower_bound(members, member.id, {}, &SubscribedMember::id);
+    if (position == members.end() || position->id != member.id) members.insert(position, std::move(member));
   }
-  std::shared_ptr<const std::vector<Uuid>> some_topics() {
+  std::shared_ptr<const std::vector<Uuid>> random_topics() {
     std::vector<Uuid> topics;
     for (const auto& [id, partitions] : input_.partition_counts)
       if (same_subscriptions_ || pick(2) == 0) topics.push_back(id);
@@ -205,7 +205,7 @@ void check_owners(const AssignorInput& input, const std::vector<PartitionsPtr>& 
 // Balance: no member has two more partitions than a member that could own one of them. Stickiness: a partition moved
 // only if that improved the balance, that is, moving it back would give the previous owner more than the current owner
 // has now.
-void check_evenness(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
+void check_balance(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
   for (const auto& [partition, owner] : owners_in(input, assignment)) {
     const std::size_t load = size_of(*assignment[owner]);
     for (std::size_t i = 0; i < assignment.size(); ++i) {
@@ -222,7 +222,7 @@ void check_evenness(const AssignorInput& input, const std::vector<PartitionsPtr>
 
 // With homogeneous subscriptions the minimum number of moves is known: members keep their partitions up to their quota,
 // and the larger quotas go to the members that own the most.
-void check_fewest_moves(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
+void check_minimal_moves(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
   std::vector<std::size_t> loads;
   std::size_t kept = 0;
   std::size_t partitions = 0;
@@ -233,15 +233,15 @@ void check_fewest_moves(const AssignorInput& input, const std::vector<Partitions
       if (input.partition_counts.contains(topic)) load += before.size();
       const auto now = assignment[i]->find(topic);
       if (now == assignment[i]->end()) continue;
-      kept +=
-          static_cast<std::size_t>(std::ranges::count_if(before, [&](int32_t one) { return has(now->second, one); }));
+      kept += static_cast<std::size_t>(
+          std::ranges::count_if(before, [&](int32_t partition) { return has(now->second, partition); }));
     }
   }
   std::ranges::sort(loads, std::greater<>());
-  std::size_t most_kept = 0;
+  std::size_t max_kept = 0;
   for (std::size_t i = 0; i < loads.size(); ++i)
-    most_kept += std::min(loads[i], partitions / loads.size() + (i < partitions % loads.size() ? 1 : 0));
-  EXPECT_EQ(kept, most_kept);
+    max_kept += std::min(loads[i], partitions / loads.size() + (i < partitions % loads.size() ? 1 : 0));
+  EXPECT_EQ(kept, max_kept);
 }
 
 std::string describe(const AssignorInput& input) {
@@ -262,8 +262,8 @@ TEST(Assignors, invariants_hold_under_random_group_changes) {
       check_owners(group.input(), assign(Assignor::range, group.input()));
       const std::vector<PartitionsPtr> assignment = assign(Assignor::uniform, group.input());
       check_owners(group.input(), assignment);
-      check_evenness(group.input(), assignment);
-      if (same_subscriptions) check_fewest_moves(group.input(), assignment);
+      check_balance(group.input(), assignment);
+      if (same_subscriptions) check_minimal_moves(group.input(), assignment);
       group.accept(assignment);
       EXPECT_EQ(assign(Assignor::uniform, group.input()), assignment) << "the same pointers when nothing has changed";
       for (int changes = 1 + step % 3; changes > 0; --changes) group.change();

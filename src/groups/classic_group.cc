@@ -10,22 +10,22 @@
 namespace moldau::groups {
 namespace {
 
-void count_protocols(ClassicGroup& group, const ClassicMember& member, int32_t by) {
-  group.metadata_bytes += by * metadata_bytes(member.client_id, member.instance_id, member.protocols);
+void count_protocols(ClassicGroup& group, const ClassicMember& member, int32_t delta) {
+  group.metadata_bytes += delta * metadata_bytes(member.client_id, member.instance_id, member.protocols);
   for (const MemberProtocol& protocol : member.protocols) {
-    const auto at = group.protocol_support.try_emplace(protocol.name, 0).first;
-    at->second += by;
-    if (at->second == 0) group.protocol_support.erase(at);
+    const auto it = group.protocol_support.try_emplace(protocol.name, 0).first;
+    it->second += delta;
+    if (it->second == 0) group.protocol_support.erase(it);
   }
 }
 
 bool supported_by_all(const ClassicGroup& group, const std::string& protocol) {
-  const auto at = group.protocol_support.find(protocol);
-  const int32_t support = at == group.protocol_support.end() ? 0 : at->second;
+  const auto it = group.protocol_support.find(protocol);
+  const int32_t support = it == group.protocol_support.end() ? 0 : it->second;
   return support == static_cast<int32_t>(group.members.size());  // with no members, every protocol counts as supported
 }
 
-bool may_follow(ClassicState from, ClassicState to) {
+bool is_valid_transition(ClassicState from, ClassicState to) {
   using enum ClassicState;
   switch (to) {
     case empty:
@@ -45,8 +45,8 @@ bool may_follow(ClassicState from, ClassicState to) {
 }  // namespace
 
 const Bytes* ClassicMember::metadata(std::string_view protocol) const {
-  const auto at = std::ranges::find(protocols, protocol, &MemberProtocol::name);
-  return at == protocols.end() ? nullptr : &at->metadata;
+  const auto it = std::ranges::find(protocols, protocol, &MemberProtocol::name);
+  return it == protocols.end() ? nullptr : &it->metadata;
 }
 
 int64_t metadata_bytes(std::string_view client_id, const std::optional<std::string>& instance_id,
@@ -74,8 +74,8 @@ std::string_view state_name(ClassicState state) {
 }
 
 ClassicMember* find_member(ClassicGroup& group, std::string_view member_id) {
-  const auto at = group.members.find(member_id);
-  return at == group.members.end() ? nullptr : &at->second;
+  const auto it = group.members.find(member_id);
+  return it == group.members.end() ? nullptr : &it->second;
 }
 
 bool is_leader(const ClassicGroup& group, std::string_view member_id) { return group.leader == member_id; }
@@ -96,8 +96,9 @@ ErrorCode validate_member(const ClassicGroup& group, std::string_view member_id,
 bool supports_protocols(const ClassicGroup& group, std::string_view protocol_type,
                         const std::vector<MemberProtocol>& protocols) {
   if (group.state == ClassicState::empty) return !protocol_type.empty() && !protocols.empty();
-  return group.protocol_type == protocol_type &&
-         std::ranges::any_of(protocols, [&](const MemberProtocol& one) { return supported_by_all(group, one.name); });
+  return group.protocol_type == protocol_type && std::ranges::any_of(protocols, [&](const MemberProtocol& entry) {
+           return supported_by_all(group, entry.name);
+         });
 }
 
 ClassicMember& add_member(ClassicGroup& group, ClassicMember member, std::string_view protocol_type) {
@@ -109,7 +110,7 @@ ClassicMember& add_member(ClassicGroup& group, ClassicMember member, std::string
     MOLDAU_ASSERT_MSG(is_first, "a member with a known instance id must replace the old one");
   }
   if (!group.leader) group.leader = member.id;
-  member.joined = group.next_joined++;
+  member.join_order = group.next_join_order++;
   count_protocols(group, member, 1);
   if (member.awaiting_join) ++group.awaiting_join;
   group.pending_join.erase(member.id);
@@ -119,14 +120,15 @@ ClassicMember& add_member(ClassicGroup& group, ClassicMember member, std::string
 
 void remove_member(ClassicGroup& group, std::string_view member_id) {
   const std::string id(member_id);  // the argument may point into the member that is erased
-  if (const auto at = group.members.find(id); at != group.members.end()) {
-    count_protocols(group, at->second, -1);
-    if (at->second.awaiting_join) --group.awaiting_join;
-    if (at->second.instance_id) group.static_members.erase(*at->second.instance_id);
-    group.members.erase(at);
+  if (const auto it = group.members.find(id); it != group.members.end()) {
+    count_protocols(group, it->second, -1);
+    if (it->second.awaiting_join) --group.awaiting_join;
+    if (it->second.instance_id) group.static_members.erase(*it->second.instance_id);
+    group.members.erase(it);
   }
   if (is_leader(group, id)) {
-    const auto first = std::ranges::min_element(group.members, {}, [](const auto& one) { return one.second.joined; });
+    const auto first =
+        std::ranges::min_element(group.members, {}, [](const auto& entry) { return entry.second.join_order; });
     if (first == group.members.end()) {
       group.leader.reset();
     } else {
@@ -143,7 +145,8 @@ void set_protocols(ClassicGroup& group, ClassicMember& member, std::vector<Membe
   count_protocols(group, member, 1);
 }
 
-std::optional<Parked> park_join(ClassicGroup& group, ClassicMember& member, std::optional<Parked> parked) {
+std::optional<ParkedRequest> park_join(ClassicGroup& group, ClassicMember& member,
+                                       std::optional<ParkedRequest> parked) {
   group.awaiting_join += (parked ? 1 : 0) - (member.awaiting_join ? 1 : 0);
   return std::exchange(member.awaiting_join, parked);
 }
@@ -153,9 +156,9 @@ bool all_members_joined(const ClassicGroup& group) {
 }
 
 int32_t rebalance_timeout_ms(const ClassicGroup& group) {
-  int32_t longest = 0;
-  for (const auto& [id, member] : group.members) longest = std::max(longest, member.rebalance_timeout_ms);
-  return longest;
+  int32_t max_timeout_ms = 0;
+  for (const auto& [id, member] : group.members) max_timeout_ms = std::max(max_timeout_ms, member.rebalance_timeout_ms);
+  return max_timeout_ms;
 }
 
 bool elect_joined_leader(ClassicGroup& group) {
@@ -165,7 +168,7 @@ bool elect_joined_leader(ClassicGroup& group) {
   if (leader->awaiting_join) return true;
   const ClassicMember* first = nullptr;
   for (const auto& [id, member] : group.members) {
-    if (member.awaiting_join && (first == nullptr || member.joined < first->joined)) first = &member;
+    if (member.awaiting_join && (first == nullptr || member.join_order < first->join_order)) first = &member;
   }
   if (first == nullptr) return false;
   group.leader = first->id;
@@ -177,18 +180,18 @@ std::string select_protocol(const ClassicGroup& group) {
   std::map<std::string_view, int32_t> votes;
   for (const auto& [id, member] : group.members) {
     const auto choice = std::ranges::find_if(
-        member.protocols, [&](const MemberProtocol& one) { return supported_by_all(group, one.name); });
+        member.protocols, [&](const MemberProtocol& entry) { return supported_by_all(group, entry.name); });
     if (choice != member.protocols.end()) ++votes[choice->name];
   }
   MOLDAU_ASSERT_MSG(!votes.empty(), "members without a common protocol are rejected when they join");
   const auto leader = group.leader ? group.members.find(*group.leader) : group.members.begin();
   std::string_view best;
-  int32_t most = 0;
+  int32_t max_votes = 0;
   for (const MemberProtocol& protocol :
        (leader == group.members.end() ? group.members.begin() : leader)->second.protocols) {
-    const auto at = votes.find(protocol.name);
-    if (at != votes.end() && at->second > most) {
-      most = at->second;
+    const auto it = votes.find(protocol.name);
+    if (it != votes.end() && it->second > max_votes) {
+      max_votes = it->second;
       best = protocol.name;
     }
   }
@@ -196,7 +199,7 @@ std::string select_protocol(const ClassicGroup& group) {
 }
 
 void transition(ClassicGroup& group, ClassicState state, int64_t now_ms) {
-  MOLDAU_ASSERT(may_follow(group.state, state));
+  MOLDAU_ASSERT(is_valid_transition(group.state, state));
   group.previous_state = group.state;
   group.state = state;
   group.state_timestamp_ms = now_ms;

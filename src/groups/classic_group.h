@@ -15,7 +15,7 @@
 namespace moldau::groups {
 
 // A JoinGroup or SyncGroup request whose response is deferred.
-struct Parked {
+struct ParkedRequest {
   ReplyToken token = 0;
   int16_t version = 0;
 };
@@ -35,10 +35,10 @@ struct ClassicMember {
   int32_t session_timeout_ms = 0;
   std::vector<MemberProtocol> protocols;  // in the member's order of preference, without duplicates
   Bytes assignment;
-  bool is_new = false;  // has not completed a rebalance; can expire even with a pending JoinGroup
-  uint64_t joined = 0;  // increases with each member added
-  std::optional<Parked> awaiting_join;
-  std::optional<Parked> awaiting_sync;
+  bool is_new = false;      // has not completed a rebalance; can expire even with a pending JoinGroup
+  uint64_t join_order = 0;  // increases with each member added
+  std::optional<ParkedRequest> awaiting_join;
+  std::optional<ParkedRequest> awaiting_sync;
 
   [[nodiscard]] const Bytes* metadata(std::string_view protocol) const;
 };
@@ -61,7 +61,7 @@ struct ClassicGroup {
   int32_t initial_delay_ms = 0;                            // initial rebalance (KIP-134): current delay,
   int32_t initial_remaining_ms = 0;                        // and the maximum remaining extension
   std::optional<std::set<std::string>> subscribed_topics;  // null: unknown
-  uint64_t next_joined = 0;
+  uint64_t next_join_order = 0;
   int64_t metadata_bytes = 0;  // total over all members
 };
 
@@ -88,7 +88,7 @@ ClassicMember& add_member(ClassicGroup& group, ClassicMember member, std::string
 void remove_member(ClassicGroup& group, std::string_view member_id);
 void set_protocols(ClassicGroup& group, ClassicMember& member, std::vector<MemberProtocol> protocols);
 // Parks a JoinGroup request, or clears it (null). Returns the previously parked request.
-std::optional<Parked> park_join(ClassicGroup& group, ClassicMember& member, std::optional<Parked> parked);
+std::optional<ParkedRequest> park_join(ClassicGroup& group, ClassicMember& member, std::optional<ParkedRequest> parked);
 
 [[nodiscard]] bool all_members_joined(const ClassicGroup& group);
 [[nodiscard]] int32_t rebalance_timeout_ms(const ClassicGroup& group);

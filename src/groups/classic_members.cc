@@ -50,20 +50,20 @@ ConsumerMember joined(const ConsumerMember& before, const JoinGroupRequest& requ
   return member;
 }
 
-result<ConsumerMember, ErrorCode> find_or_make_member(GroupChange& change, const JoinGroupRequest& request,
-                                                      const std::string& member_id) {
+result<ConsumerMember, ErrorCode> find_or_create_member(GroupChange& change, const JoinGroupRequest& request,
+                                                        const std::string& member_id) {
   const ConsumerGroup& group = change.group();
-  const ConsumerMember made{.id = member_id};
+  const ConsumerMember new_member{.id = member_id};
   if (!request.group_instance_id) {
-    const ConsumerMemberPtr known = group.find(member_id);
-    return known == nullptr ? made : *known;
+    const ConsumerMemberPtr existing = group.find(member_id);
+    return existing == nullptr ? new_member : *existing;
   }
   if (!request.member_id.empty()) {
-    MOLDAU_TRY(const ConsumerMemberPtr known, find_classic_member(group, member_id, request.group_instance_id));
-    return *known;
+    MOLDAU_TRY(const ConsumerMemberPtr existing, find_classic_member(group, member_id, request.group_instance_id));
+    return *existing;
   }
   const ConsumerMemberPtr replaced = group.find_static(request.group_instance_id);
-  return replaced == nullptr ? made : take_over(change, *replaced, member_id);
+  return replaced == nullptr ? new_member : replace_static_consumer(change, *replaced, member_id);
 }
 
 result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupRequest& request,
@@ -77,7 +77,7 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
   if (!supports(group, request)) return fail(ErrorCode::inconsistent_group_protocol);
   const std::string member_id = request.member_id.empty() ? new_consumer_member_id(turn.shard) : request.member_id;
   if (call.version >= 4 && request.member_id.empty() && !request.group_instance_id) {
-    reply_join(turn, {call.token, call.version}, join_error(member_id, ErrorCode::member_id_required));
+    send_join_response(turn, {call.token, call.version}, join_error(member_id, ErrorCode::member_id_required));
     return {};
   }
   const auto subscription = parse_subscription(request.protocols.front().metadata);
@@ -86,7 +86,7 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
   const std::string group_id = request.group_id;
   refresh_view(turn, group_id);
   GroupChange change(group_id, group);
-  MOLDAU_TRY(const ConsumerMember before, find_or_make_member(change, request, member_id));
+  MOLDAU_TRY(const ConsumerMember before, find_or_create_member(change, request, member_id));
   const ConsumerMember after = joined(before, request, call, *subscription);
   const auto updated = update_member(
       turn, change,
@@ -104,12 +104,14 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
   response.protocol_name = request.protocols.front().name;
   reply_when_committed(turn, call, std::move(change), std::move(response));
   // The member may have replaced the last member that used the consumer protocol.
-  const ConsumerGroup now = *find_consumer(turn.shard, group_id);
-  if (may_downgrade(turn.shard.config, now)) downgrade(turn, GroupChange(group_id, now));
+  const ConsumerGroup updated_group = *find_consumer(turn.shard, group_id);
+  if (may_downgrade(turn.shard.config, updated_group)) downgrade(turn, GroupChange(group_id, updated_group));
   return {};
 }
 
-bool differs(const std::optional<std::string>& said, std::string_view known) { return said && *said != known; }
+bool differs(const std::optional<std::string>& claimed, std::string_view actual) {
+  return claimed && *claimed != actual;
+}
 
 result<void, ErrorCode> sync(Turn& turn, const Call& call, const SyncGroupRequest& request,
                              const ConsumerGroup& group) {
@@ -133,36 +135,36 @@ result<void, ErrorCode> sync(Turn& turn, const Call& call, const SyncGroupReques
   response.protocol_name = request.protocol_name;
   response.assignment =
       encode_assignment(without_epochs(member->assigned), protocol.metadata, turn.shard.topics.image());
-  reply_when_settled(turn, call, std::move(response));
+  reply_after_commit(turn, call, std::move(response));
   return {};
 }
 
 // Whether another member still owns a partition in this member's target assignment.
-bool waits_for_others(const ConsumerGroup& group, const ConsumerMember& member) {
+bool waits_on_unreleased_partitions(const ConsumerGroup& group, const ConsumerMember& member) {
   return std::ranges::any_of(*group.target_of(member.id), [&](const auto& topic) {
     const auto assigned = member.assigned.find(topic.first);
     return std::ranges::any_of(topic.second, [&](int32_t partition) {
-      const bool has_it = assigned != member.assigned.end() && assigned->second.contains(partition);
-      return !has_it && !group.is_free({topic.first, partition});
+      const bool is_assigned = assigned != member.assigned.end() && assigned->second.contains(partition);
+      return !is_assigned && !group.is_free({topic.first, partition});
     });
   });
 }
 
 bool must_rejoin(const ConsumerGroup& group, const ConsumerMember& member) {
   return member.epoch < group.target_epoch || member.state == MemberState::unrevoked_partitions ||
-         (member.state == MemberState::unreleased_partitions && !waits_for_others(group, member));
+         (member.state == MemberState::unreleased_partitions && !waits_on_unreleased_partitions(group, member));
 }
 
 }  // namespace
 
 void join_consumer_group(Turn& turn, const Call& call, const JoinGroupRequest& request, const ConsumerGroup& group) {
   if (const auto joined = join(turn, call, request, group); !joined)
-    reply_join(turn, {call.token, call.version}, join_error(request.member_id, joined.error()));
+    send_join_response(turn, {call.token, call.version}, join_error(request.member_id, joined.error()));
 }
 
 void sync_in_consumer_group(Turn& turn, const Call& call, const SyncGroupRequest& request, const ConsumerGroup& group) {
   if (const auto synced = sync(turn, call, request, group); !synced)
-    reply_sync(turn, {call.token, call.version}, {.error_code = synced.error()});
+    send_sync_response(turn, {call.token, call.version}, {.error_code = synced.error()});
 }
 
 ErrorCode heartbeat_in_consumer_group(Turn& turn, const protocol::HeartbeatRequest& request,
@@ -183,23 +185,24 @@ void leave_consumer_group(Turn& turn, const Call& call, const protocol::LeaveGro
                           const ConsumerGroup& group) {
   protocol::LeaveGroupResponse response;
   std::vector<std::string> leaving;
-  for (const auto& one : leaving_members(request, call.version)) {
-    auto& answered = response.members.emplace_back();
-    answered.member_id = one.member_id;
-    answered.group_instance_id = one.group_instance_id;
+  for (const auto& identity : leaving_members(request, call.version)) {
+    auto& member_response = response.members.emplace_back();
+    member_response.member_id = identity.member_id;
+    member_response.group_instance_id = identity.group_instance_id;
     const ConsumerMemberPtr member =
-        one.group_instance_id ? group.find_static(one.group_instance_id) : group.find(one.member_id);
+        identity.group_instance_id ? group.find_static(identity.group_instance_id) : group.find(identity.member_id);
     if (member == nullptr) {
-      answered.error_code = ErrorCode::unknown_member_id;
-    } else if (one.group_instance_id && !one.member_id.empty() && member->id != one.member_id) {
-      answered.error_code = ErrorCode::fenced_instance_id;
+      member_response.error_code = ErrorCode::unknown_member_id;
+    } else if (identity.group_instance_id && !identity.member_id.empty() && member->id != identity.member_id) {
+      member_response.error_code = ErrorCode::fenced_instance_id;
     } else if (std::ranges::count(leaving, member->id) == 0) {
-      log_info("group {}: member {} left; reason: {}", request.group_id, member->id, one.reason.value_or("none given"));
+      log_info("group {}: member {} left; reason: {}", request.group_id, member->id,
+               identity.reason.value_or("none given"));
       leaving.push_back(member->id);
     }
   }
   remove_members(turn, request.group_id, leaving);
-  reply_when_settled(turn, call, shaped(std::move(response), call.version));
+  reply_after_commit(turn, call, to_response_version(std::move(response), call.version));
 }
 
 }  // namespace moldau::groups

@@ -12,7 +12,7 @@ namespace moldau::groups {
 static size_t tombstone_bytes(const CoordinatorRecord& record) { return sizeof record + record.key.size(); }
 
 Tombstones::Tombstones(Turn& turn) : turn_(turn) {
-  for (const InFlight& one : turn.shard.in_flight) in_flight_bytes_ += one.cleanup_bytes;
+  for (const InFlightAppend& entry : turn.shard.in_flight) in_flight_bytes_ += entry.cleanup_bytes;
 }
 
 bool Tombstones::add(const OffsetKey& key) {
@@ -36,27 +36,28 @@ void Tombstones::flush() {
 
 void continue_cleanup(Turn& turn) {
   const Cleanup& cleanup = turn.shard.cleanup;
-  if (cleanup.deletions.empty() && cleanup.deleted_topics.empty() && !cleanup.expiry_from) return;
+  if (cleanup.deletions.empty() && cleanup.deleted_topics.empty() && !cleanup.expiry_cursor) return;
   Tombstones tombstones(turn);
   continue_deleting_topics(turn, tombstones);
   continue_deleting_groups(turn, tombstones);
   continue_expiry(turn, tombstones);
-  if (!cleanup.deletions.empty() && turn.shard.in_flight.back().is_late)
+  if (!cleanup.deletions.empty() && turn.shard.in_flight.back().is_timed_out)
     interrupt_cleanup(turn, ErrorCode::coordinator_not_available);
 }
 
 void interrupt_cleanup(Turn& turn, ErrorCode error) {
   Cleanup& cleanup = turn.shard.cleanup;
   for (Cleanup::Deletion& deletion : std::exchange(cleanup.deletions, {}))
-    reply(turn, deletion.call.token, refuse(Response(std::move(deletion.response)), deletion.call.version, error));
-  cleanup.half_deleted_group.reset();
-  cleanup.deleted_topics_from.clear();
+    reply(turn, deletion.call.token,
+          make_error_response(Response(std::move(deletion.response)), deletion.call.version, error));
+  cleanup.partially_deleted_group.reset();
+  cleanup.deleted_topics_cursor.clear();
 }
 
-bool meets_cleanup(const ShardState& shard, const Request& request) {
+bool conflicts_with_cleanup(const ShardState& shard, const Request& request) {
   const Cleanup& cleanup = shard.cleanup;
-  const std::string* const group = cleanup.half_deleted_group ? growing_group(request) : nullptr;
-  if (group != nullptr && *group == cleanup.half_deleted_group) return true;
+  const std::string* const group = cleanup.partially_deleted_group ? growing_group(request) : nullptr;
+  if (group != nullptr && *group == cleanup.partially_deleted_group) return true;
   const auto is_deleted = [&cleanup](const auto& topic) { return cleanup.deleted_topics.contains(topic.name); };
   if (const auto* commit = std::get_if<protocol::OffsetCommitRequest>(&request))
     return std::ranges::any_of(commit->topics, is_deleted);
@@ -64,23 +65,23 @@ bool meets_cleanup(const ShardState& shard, const Request& request) {
   return commit != nullptr && std::ranges::any_of(commit->request.topics, is_deleted);
 }
 
-bool is_of_deleted_topic(const ShardState& shard, const std::string& topic, const CommittedOffset& offset) {
+bool belongs_to_deleted_topic(const ShardState& shard, const std::string& topic, const CommittedOffset& offset) {
   const auto [first, last] = shard.cleanup.deleted_topics.equal_range(topic);
   // An offset with another topic id belongs to a new topic with the same name.
   return std::any_of(
       first, last, [&](const auto& deleted) { return offset.topic_id.is_zero() || offset.topic_id == deleted.second; });
 }
 
-OffsetsOfTopic::OffsetsOfTopic(const ShardState& shard, const std::string& name, Uuid id)
+TopicOffsetFilter::TopicOffsetFilter(const ShardState& shard, const std::string& name, Uuid id)
     : shard_(shard), name_(name), id_(id) {
   if (!id.is_zero()) return;
   const metadata::MetadataImagePtr image = shard.image();
   if (const metadata::Topic* topic = image->find_topic(name)) id_ = topic->id;
 }
 
-bool OffsetsOfTopic::includes(const CommittedOffset& offset) const {
+bool TopicOffsetFilter::includes(const CommittedOffset& offset) const {
   return (offset.topic_id.is_zero() || id_.is_zero() || offset.topic_id == id_) &&
-         !is_of_deleted_topic(shard_, name_, offset);
+         !belongs_to_deleted_topic(shard_, name_, offset);
 }
 
 }  // namespace moldau::groups

@@ -41,15 +41,15 @@ void continue_cleanup(Turn& turn);
 void interrupt_cleanup(Turn& turn, ErrorCode error);
 
 // Whether the offset belongs to a deleted topic and its tombstone has not been written yet.
-[[nodiscard]] bool is_of_deleted_topic(const ShardState& shard, const std::string& topic,
-                                       const CommittedOffset& offset);
+[[nodiscard]] bool belongs_to_deleted_topic(const ShardState& shard, const std::string& topic,
+                                            const CommittedOffset& offset);
 
 // Filters out the offsets of deleted topics with the same name, which would make consumers of the recreated topic skip
 // records. A coordinator that moves or is loading during a topic deletion keeps such offsets until they expire.
-class OffsetsOfTopic {
+class TopicOffsetFilter {
  public:
   // A zero `id` means the topic that currently has this name.
-  OffsetsOfTopic(const ShardState& shard, const std::string& name, Uuid id = {});
+  TopicOffsetFilter(const ShardState& shard, const std::string& name, Uuid id = {});
 
   [[nodiscard]] bool includes(const CommittedOffset& offset) const;
 
@@ -61,7 +61,7 @@ class OffsetsOfTopic {
 
 // Whether the request must be retried after the cleanup. Otherwise a member would see a partially deleted group, or a
 // tombstone for a deleted topic could remove an offset of the recreated topic.
-[[nodiscard]] bool meets_cleanup(const ShardState& shard, const Request& request);
+[[nodiscard]] bool conflicts_with_cleanup(const ShardState& shard, const Request& request);
 
 // The steps of continue_cleanup().
 void continue_deleting_groups(Turn& turn, Tombstones& tombstones);

@@ -23,13 +23,13 @@ struct CleanupTest : testing::Test {
     return world.send(request, 2);
   }
   ErrorCode error_of(ReplyToken token) {
-    return world.answer<protocol::DeleteGroupsResponse>(token).results.at(1).error_code;
+    return world.take_response<protocol::DeleteGroupsResponse>(token).results.at(1).error_code;
   }
   void delete_topic() {
-    world.take(world.shard().on_topics_deleted(std::array{DeletedTopic{"t", {1, 1}}}, world.now_ms));
+    world.handle_output(world.shard().on_topics_deleted(std::array{DeletedTopic{"t", {1, 1}}}, world.now_ms));
   }
 
-  void expect_all_to_go_in_small_batches() {
+  void expect_deletion_in_small_batches() {
     while (world.held() > 0) {
       EXPECT_EQ(world.held(), 1u);
       const size_t before = world.log.size();
@@ -45,7 +45,7 @@ struct CleanupTest : testing::Test {
 
 TEST_F(CleanupTest, expires_offsets_a_batch_at_a_time) {
   world.advance(GroupConfig{}.offsets_retention_check_interval_ms);
-  expect_all_to_go_in_small_batches();
+  expect_deletion_in_small_batches();
   EXPECT_EQ(world.shard().stats().expired_offsets, 2u * partitions);
   world.restart();
   EXPECT_EQ(world.shard().durable_state(), "");
@@ -54,8 +54,8 @@ TEST_F(CleanupTest, expires_offsets_a_batch_at_a_time) {
 TEST_F(CleanupTest, rejects_commits_to_a_partially_deleted_group) {
   const ReplyToken token = delete_both();
   EXPECT_EQ(first.commit("t", 0, 2), ErrorCode::coordinator_load_in_progress);
-  EXPECT_FALSE(world.answered(token));
-  expect_all_to_go_in_small_batches();
+  EXPECT_FALSE(world.has_response(token));
+  expect_deletion_in_small_batches();
   EXPECT_EQ(error_of(token), ErrorCode::none);
   world.release();
   EXPECT_EQ(second.commit("t", 0, 2), ErrorCode::none);
@@ -71,7 +71,7 @@ TEST_F(CleanupTest, fails_an_interrupted_group_deletion) {
   EXPECT_EQ(error_of(delete_both()), ErrorCode::coordinator_not_available);
   world.commit();
   token = delete_both();
-  world.take(world.shard().unload());
+  world.handle_output(world.shard().unload());
   EXPECT_EQ(error_of(token), ErrorCode::not_coordinator);
 }
 
@@ -79,7 +79,7 @@ TEST_F(CleanupTest, hides_offsets_of_a_deleted_topic_immediately) {
   delete_topic();
   EXPECT_EQ(committed(world, second.group, "t", partitions - 1), -1);
   EXPECT_EQ(commit_in_transaction(second, 1, "t", 0, 2), ErrorCode::coordinator_load_in_progress);
-  expect_all_to_go_in_small_batches();
+  expect_deletion_in_small_batches();
 }
 
 TEST_F(CleanupTest, resumes_topic_deletion_after_a_failed_append) {
@@ -97,7 +97,7 @@ TEST(RecreatedTopic, inherits_no_offsets_if_the_coordinator_missed_the_deletion)
   const auto commit = [&](int32_t partition) {
     auto request = member.commit_request("t", partition, 7);
     request.topics[0].topic_id = world.put_topic("t", 2);
-    (void)world.ask<OffsetCommitResponse>(request, 9);
+    (void)world.round_trip<OffsetCommitResponse>(request, 9);
   };
   commit(0);
   world.delete_topic("t");
@@ -108,7 +108,7 @@ TEST(RecreatedTopic, inherits_no_offsets_if_the_coordinator_missed_the_deletion)
   OffsetFetchGroup all;
   all.group.group_id = member.group;
   all.group.topics.reset();
-  EXPECT_EQ(world.ask<FetchedGroup>(all, 8).topics.at(0).partitions.size(), 1u);
+  EXPECT_EQ(world.round_trip<FetchedGroup>(all, 8).topics.at(0).partitions.size(), 1u);
   world.shard().for_each_offset(
       [](const auto&, const auto&, int32_t partition, const auto&) { EXPECT_EQ(partition, 1); });
 }

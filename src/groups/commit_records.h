@@ -12,20 +12,20 @@ namespace moldau::groups {
 
 // Returns the offset records for a commit, and adds each partition's result to `response`.
 template <class Request, class Response>
-std::vector<CoordinatorRecord> records_of_commit(const Turn& turn, const Request& request, Response& response,
-                                                 int64_t expire_timestamp_ms = -1) {
+std::vector<CoordinatorRecord> make_commit_records(const Turn& turn, const Request& request, Response& response,
+                                                   int64_t expire_timestamp_ms = -1) {
   std::vector<CoordinatorRecord> records;
   for (const auto& topic : request.topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = topic.name;
+    auto& topic_response = response.topics.emplace_back();
+    topic_response.name = topic.name;
     Uuid topic_id;
-    if constexpr (requires { topic.topic_id; }) topic_id = answered.topic_id = topic.topic_id;
+    if constexpr (requires { topic.topic_id; }) topic_id = topic_response.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
-      auto& one = answered.partitions.emplace_back();
-      one.partition_index = partition.partition_index;
+      auto& partition_response = topic_response.partitions.emplace_back();
+      partition_response.partition_index = partition.partition_index;
       const std::string metadata = partition.committed_metadata.value_or("");
       if (java_length(metadata) > turn.shard.config.offset_metadata_max_length) {
-        one.error_code = ErrorCode::offset_metadata_too_large;
+        partition_response.error_code = ErrorCode::offset_metadata_too_large;
         continue;
       }
       records.push_back(offset_record({request.group_id, topic.name, partition.partition_index},

@@ -54,13 +54,13 @@ struct ConsumerClient {
   }
   ReplyToken send() { return world.send(ConsumerHeartbeat{request()}, 1, "client"); }
   // Handles a response. A fenced client drops all of its partitions and rejoins with the next heartbeat.
-  void take(const Response& response) {
+  void handle_response(const Response& response) {
     must_report = false;
     if (response.error_code != ErrorCode::none) {
-      const bool is_out = response.error_code == ErrorCode::fenced_member_epoch ||
-                          response.error_code == ErrorCode::unknown_member_id ||
-                          response.error_code == ErrorCode::group_id_not_found;
-      if (is_out) leave_behind();
+      const bool is_fenced = response.error_code == ErrorCode::fenced_member_epoch ||
+                             response.error_code == ErrorCode::unknown_member_id ||
+                             response.error_code == ErrorCode::group_id_not_found;
+      if (is_fenced) reset_membership();
       return;
     }
     epoch = response.member_epoch;
@@ -71,22 +71,22 @@ struct ConsumerClient {
     must_report = assigned != owned;
     owned = std::move(assigned);
   }
-  Response beat() {
-    const auto response = world.answer<Response>(send());
-    take(response);
+  Response heartbeat() {
+    const auto response = world.take_response<Response>(send());
+    handle_response(response);
     return response;
   }
   Response leave(int32_t with_epoch = -1) {
-    Request leaving;
-    leaving.group_id = group;
-    leaving.member_id = id;
-    leaving.member_epoch = with_epoch;
-    leaving.instance_id = instance_id;
-    const auto response = world.ask<Response>(ConsumerHeartbeat{leaving}, 1);
-    leave_behind();
+    Request leave_request;
+    leave_request.group_id = group;
+    leave_request.member_id = id;
+    leave_request.member_epoch = with_epoch;
+    leave_request.instance_id = instance_id;
+    const auto response = world.round_trip<Response>(ConsumerHeartbeat{leave_request}, 1);
+    reset_membership();
     return response;
   }
-  void leave_behind() {
+  void reset_membership() {
     epoch = 0;
     owned.clear();
     must_report = false;
@@ -94,10 +94,10 @@ struct ConsumerClient {
 };
 
 // Every client sends heartbeats, five seconds apart, until the group is stable.
-inline void beat_on(TestWorld& world, const std::vector<ConsumerClient*>& clients, int rounds = 12) {
+inline void run_heartbeats(TestWorld& world, const std::vector<ConsumerClient*>& clients, int rounds = 12) {
   for (int i = 0; i < rounds; ++i) {
     world.advance(5'000);
-    for (ConsumerClient* client : clients) client->beat();
+    for (ConsumerClient* client : clients) client->heartbeat();
   }
 }
 

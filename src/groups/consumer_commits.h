@@ -12,13 +12,13 @@
 
 namespace moldau::groups {
 
-struct OffsetClaim {
+struct OffsetCommitContext {
   std::string member_id;
   std::optional<std::string> instance_id;
   int32_t epoch = -1;
   std::function<std::vector<TopicIdPartition>()> partitions;  // called only if `epoch` is stale
   bool is_transactional = false;
-  bool knows_epochs = true;  // false for OffsetCommit versions that predate member epochs
+  bool supports_member_epoch = true;  // false for OffsetCommit versions that predate member epochs
 };
 
 // The partitions in an OffsetCommit or TxnOffsetCommit request.
@@ -26,9 +26,9 @@ template <class Request>
 std::vector<TopicIdPartition> partitions_of(const Request& request, const metadata::MetadataImage& image) {
   std::vector<TopicIdPartition> partitions;
   for (const auto& topic : request.topics) {
-    const metadata::Topic* known = image.find_topic(topic.name);
+    const metadata::Topic* topic_metadata = image.find_topic(topic.name);
     for (const auto& partition : topic.partitions)
-      partitions.push_back({known == nullptr ? zero_uuid : known->id, partition.partition_index});
+      partitions.push_back({topic_metadata == nullptr ? zero_uuid : topic_metadata->id, partition.partition_index});
   }
   return partitions;
 }
@@ -36,7 +36,7 @@ std::vector<TopicIdPartition> partitions_of(const Request& request, const metada
 // Fences zombie members, which could otherwise overwrite the offsets of a partition's new owner. A member may commit
 // with an older epoch if it already owned the partitions in that epoch (KIP-1251). Returns NONE, UNKNOWN_MEMBER_ID,
 // STALE_MEMBER_EPOCH, UNSUPPORTED_VERSION or, for classic protocol members, ILLEGAL_GENERATION.
-[[nodiscard]] ErrorCode validate_commit(const ConsumerGroup& group, const OffsetClaim& claim);
+[[nodiscard]] ErrorCode validate_commit(const ConsumerGroup& group, const OffsetCommitContext& commit);
 [[nodiscard]] ErrorCode validate_fetch(const ConsumerGroup& group, const std::optional<std::string>& member_id,
                                        int32_t member_epoch);
 

@@ -9,8 +9,8 @@ namespace moldau::groups {
 
 SubscriptionPtr make_subscription(std::vector<std::string> topics, std::string regex) {
   std::ranges::sort(topics);
-  const auto repeated = std::ranges::unique(topics);
-  topics.erase(repeated.begin(), repeated.end());
+  const auto duplicates = std::ranges::unique(topics);
+  topics.erase(duplicates.begin(), duplicates.end());
   return std::make_shared<const Subscription>(Subscription{std::move(topics), std::move(regex)});
 }
 
@@ -25,12 +25,12 @@ ConsumerMemberPtr ConsumerGroup::find_static(const std::optional<std::string>& i
 }
 
 void ConsumerGroup::put(ConsumerMember member) {
-  if (const ConsumerMemberPtr before = find(member.id)) forget(*before);
+  if (const ConsumerMemberPtr before = find(member.id)) remove_from_indexes(*before);
   count_subscription(member);
   if (member.instance_id) static_members_.insert_or_assign(*member.instance_id, member.id);
   if (member.classic) ++classic_members_;
-  hold(member.assigned, 1);
-  hold(member.revoking, 1);
+  update_owner_counts(member.assigned, 1);
+  update_owner_counts(member.revoking, 1);
   std::string id = member.id;
   members_.insert_or_assign(std::move(id), std::make_shared<const ConsumerMember>(std::move(member)));
 }
@@ -38,21 +38,21 @@ void ConsumerGroup::put(ConsumerMember member) {
 void ConsumerGroup::remove(std::string_view member_id) {
   const ConsumerMemberPtr member = find(member_id);
   if (member == nullptr) return;
-  forget(*member);
+  remove_from_indexes(*member);
   members_.erase(member_id);
 }
 
 void ConsumerGroup::count_subscription(ConsumerMember& member) {
-  const auto known = subscriptions_.lower_bound(member.subscription);
+  const auto existing = subscriptions_.lower_bound(member.subscription);
   int32_t members = 1;
-  if (known != subscriptions_.end() && *known->first == *member.subscription) {
-    member.subscription = known->first;
-    members = known->second + 1;
+  if (existing != subscriptions_.end() && *existing->first == *member.subscription) {
+    member.subscription = existing->first;
+    members = existing->second + 1;
   }
   subscriptions_.insert_or_assign(member.subscription, members);
 }
 
-void ConsumerGroup::forget(const ConsumerMember& member) {
+void ConsumerGroup::remove_from_indexes(const ConsumerMember& member) {
   const int32_t members = *subscriptions_.find(member.subscription) - 1;
   if (members > 0)
     subscriptions_.insert_or_assign(member.subscription, members);
@@ -63,40 +63,40 @@ void ConsumerGroup::forget(const ConsumerMember& member) {
     if (holder != nullptr && *holder == member.id) static_members_.erase(*member.instance_id);
   }
   if (member.classic) --classic_members_;
-  hold(member.assigned, -1);
-  hold(member.revoking, -1);
+  update_owner_counts(member.assigned, -1);
+  update_owner_counts(member.revoking, -1);
 }
 
-void ConsumerGroup::hold(const PartitionEpochs& partitions, int32_t by) {
+void ConsumerGroup::update_owner_counts(const PartitionEpochs& partitions, int32_t delta) {
   for (const auto& [topic_id, epochs] : partitions) {
     for (const auto& [partition, assignment_epoch] : epochs) {
-      const TopicIdPartition held{topic_id, partition};
-      const int32_t* before = holders_.find(held);
-      const int32_t holders = (before == nullptr ? 0 : *before) + by;
-      MOLDAU_ASSERT(holders >= 0);
-      if (holders > 0)
-        holders_.insert_or_assign(held, holders);
+      const TopicIdPartition key{topic_id, partition};
+      const int32_t* before = owner_counts_.find(key);
+      const int32_t owners = (before == nullptr ? 0 : *before) + delta;
+      MOLDAU_ASSERT(owners >= 0);
+      if (owners > 0)
+        owner_counts_.insert_or_assign(key, owners);
       else
-        holders_.erase(held);
+        owner_counts_.erase(key);
     }
   }
 }
 
 PartitionsPtr ConsumerGroup::target_of(std::string_view member_id) const {
-  static const PartitionsPtr nothing = std::make_shared<const Partitions>();
+  static const PartitionsPtr empty = std::make_shared<const Partitions>();
   const PartitionsPtr* found = target.find(member_id);
-  return found == nullptr ? nothing : *found;
+  return found == nullptr ? empty : *found;
 }
 
 bool ConsumerGroup::is_subscribed(std::string_view topic) const {
-  return std::ranges::any_of(subscriptions_, [&](const auto& one) {
-    if (std::ranges::binary_search(one.first->topics, topic)) return true;
-    const ResolvedRegexPtr* resolved = resolved_regexes.find(one.first->regex);
+  return std::ranges::any_of(subscriptions_, [&](const auto& entry) {
+    if (std::ranges::binary_search(entry.first->topics, topic)) return true;
+    const ResolvedRegexPtr* resolved = resolved_regexes.find(entry.first->regex);
     return resolved != nullptr && std::ranges::binary_search((*resolved)->topics, topic);
   });
 }
 
-int32_t ConsumerGroup::subscribers_of(std::string_view regex) const {
+int32_t ConsumerGroup::regex_subscriber_count(std::string_view regex) const {
   int32_t members = 0;
   for (const auto& [subscription, count] : subscriptions_)
     if (subscription->regex == regex) members += count;
@@ -122,14 +122,14 @@ std::optional<std::string> ConsumerGroup::preferred_assignor() const {
   std::map<std::string, int32_t> votes;
   for (const auto& [id, member] : members_)
     if (member->assignor) ++votes[*member->assignor];
-  const auto most = std::ranges::max_element(votes, {}, [](const auto& one) { return one.second; });
-  if (most == votes.end()) return std::nullopt;
-  return most->first;
+  const auto winner = std::ranges::max_element(votes, {}, [](const auto& entry) { return entry.second; });
+  if (winner == votes.end()) return std::nullopt;
+  return winner->first;
 }
 
 bool ConsumerGroup::classic_members_support(std::string_view protocol) const {
-  return std::ranges::all_of(members_, [&](const auto& one) {
-    const auto& classic = one.second->classic;
+  return std::ranges::all_of(members_, [&](const auto& entry) {
+    const auto& classic = entry.second->classic;
     return !classic || std::ranges::any_of(classic->supported_protocols,
                                            [&](const auto& supported) { return supported.name == protocol; });
   });
@@ -139,7 +139,7 @@ std::string_view state_name(const ConsumerGroup& group) {
   if (group.members().empty()) return "Empty";
   if (group.epoch > group.target_epoch) return "Assigning";
   const bool is_stable = std::ranges::all_of(
-      group.members(), [&](const auto& one) { return one.second->is_reconciled_to(group.target_epoch); });
+      group.members(), [&](const auto& entry) { return entry.second->is_reconciled_to(group.target_epoch); });
   return is_stable ? "Stable" : "Reconciling";
 }
 

@@ -99,7 +99,7 @@ class ConsumerGroup {
   PersistentMap<std::string, PartitionsPtr> target;  // by member
   PersistentMap<std::string, ResolvedRegexPtr> resolved_regexes;
   // Version of the topic metadata when `metadata_hash` was last checked; 0 forces a check. Not persisted.
-  uint64_t checked_topics = 0;
+  uint64_t checked_topics_version = 0;
 
   [[nodiscard]] const PersistentMap<std::string, ConsumerMemberPtr>& members() const { return members_; }
   // Null if there is no such member.
@@ -110,10 +110,10 @@ class ConsumerGroup {
 
   [[nodiscard]] PartitionsPtr target_of(std::string_view member_id) const;
   // Whether no member has this partition assigned or pending revocation.
-  [[nodiscard]] bool is_free(const TopicIdPartition& partition) const { return !holders_.contains(partition); }
+  [[nodiscard]] bool is_free(const TopicIdPartition& partition) const { return !owner_counts_.contains(partition); }
   [[nodiscard]] bool is_subscribed(std::string_view topic) const;
   // Number of members that subscribe with this regular expression.
-  [[nodiscard]] int32_t subscribers_of(std::string_view regex) const;
+  [[nodiscard]] int32_t regex_subscriber_count(std::string_view regex) const;
   // All subscribed topics, including those that do not exist.
   [[nodiscard]] std::set<std::string> subscribed_topics() const;
   // The topics that a subscription covers, by name or by resolved regular expression.
@@ -130,14 +130,14 @@ class ConsumerGroup {
   };
 
   void count_subscription(ConsumerMember& member);
-  void forget(const ConsumerMember& member);
-  void hold(const PartitionEpochs& partitions, int32_t by);
+  void remove_from_indexes(const ConsumerMember& member);
+  void update_owner_counts(const PartitionEpochs& partitions, int32_t delta);
 
   PersistentMap<std::string, ConsumerMemberPtr> members_;
   // The remaining fields are derived from `members_`.
   PersistentMap<std::string, std::string> static_members_;            // instance id to member id
   PersistentMap<SubscriptionPtr, int32_t, ByContent> subscriptions_;  // interned, with member counts
-  PersistentMap<TopicIdPartition, int32_t> holders_;                  // number of owners per partition
+  PersistentMap<TopicIdPartition, int32_t> owner_counts_;             // number of owners per partition
   size_t classic_members_ = 0;
 };
 

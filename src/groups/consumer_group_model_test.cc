@@ -17,9 +17,9 @@ namespace {
 using protocol::ConsumerGroupDescribeRequest;
 using protocol::ConsumerGroupDescribeResponse;
 
-class ConsumerStory {
+class ConsumerScenario {
  public:
-  explicit ConsumerStory(uint32_t seed) : random_(seed), world_(config()) {
+  explicit ConsumerScenario(uint32_t seed) : random_(seed), world_(config()) {
     for (int i = 0; i < 3; ++i) put_topic();
     for (int i = 0; i < 5; ++i) add_client();
   }
@@ -27,24 +27,24 @@ class ConsumerStory {
   void run(int steps) {
     for (int i = 0; i < steps && !::testing::Test::HasFailure(); ++i) {
       step();
-      take_answers();
+      process_responses();
       if (!is_holding_) check_owners();
     }
-    calm_down();
+    check_convergence();
   }
 
  private:
   struct Client {
     ConsumerClient consumer;
-    ReplyToken waiting = 0;  // 0: no request in flight
-    bool must_say_all = false;
+    ReplyToken pending_token = 0;  // 0: no request in flight
+    bool needs_full_request = false;
   };
   static GroupConfig config() {
     GroupConfig config;
     config.consumer.session_timeout_ms.value = 45'000;
     return config;
   }
-  int pick(int below) { return static_cast<int>(random_() % static_cast<uint32_t>(below)); }
+  int pick(int bound) { return static_cast<int>(random_() % static_cast<uint32_t>(bound)); }
   std::string topic(int number) { return "topic-" + std::to_string(number); }
 
   void put_topic() { world_.put_topic(topic(pick(4)), ++partitions_); }
@@ -68,12 +68,12 @@ class ConsumerStory {
         break;
       case 1:  // the client crashes and is replaced by a new one
         client.consumer.id = "member-" + std::to_string(++last_id_);
-        client.consumer.leave_behind();
-        client.waiting = 0;
+        client.consumer.reset_membership();
+        client.pending_token = 0;
         break;
       case 2:
         subscribe(client.consumer);
-        client.must_say_all = true;
+        client.needs_full_request = true;
         break;
       case 3:
         is_holding_ = true;
@@ -96,31 +96,31 @@ class ConsumerStory {
         world_.advance(pick(5'000));
         break;
       default:
-        beat(client);
+        send_heartbeat(client);
     }
   }
-  void beat(Client& client) {
-    if (client.waiting != 0) return;
+  void send_heartbeat(Client& client) {
+    if (client.pending_token != 0) return;
     auto request = client.consumer.request();
-    if (client.must_say_all && client.consumer.epoch != 0) {
+    if (client.needs_full_request && client.consumer.epoch != 0) {
       client.consumer.must_report = true;
       request = client.consumer.request();
       request.rebalance_timeout_ms = client.consumer.rebalance_timeout_ms;
       request.subscribed_topic_names = client.consumer.topics;
       request.subscribed_topic_regex = client.consumer.regex;
     }
-    client.waiting = world_.send(ConsumerHeartbeat{request}, 1, "client");
+    client.pending_token = world_.send(ConsumerHeartbeat{request}, 1, "client");
   }
-  void take_answers() {
+  void process_responses() {
     for (Client& client : clients_) {
-      if (client.waiting == 0 || !world_.answered(client.waiting)) continue;
-      const auto response = world_.answer<ConsumerClient::Response>(client.waiting);
-      client.waiting = 0;
-      client.must_say_all = response.error_code != ErrorCode::none;
+      if (client.pending_token == 0 || !world_.has_response(client.pending_token)) continue;
+      const auto response = world_.take_response<ConsumerClient::Response>(client.pending_token);
+      client.pending_token = 0;
+      client.needs_full_request = response.error_code != ErrorCode::none;
       if (pick(20) == 0) {
-        client.must_say_all = true;  // the response was lost
+        client.needs_full_request = true;  // the response was lost
       } else {
-        client.consumer.take(response);
+        client.consumer.handle_response(response);
       }
     }
   }
@@ -130,15 +130,15 @@ class ConsumerStory {
     world_.release_hold_without_writing();
     world_.restart();
     for (Client& client : clients_) {
-      if (client.waiting != 0) client.must_say_all = true;
-      client.waiting = 0;
+      if (client.pending_token != 0) client.needs_full_request = true;
+      client.pending_token = 0;
     }
   }
 
   ConsumerGroupDescribeResponse::DescribedGroup describe() {
     ConsumerGroupDescribeRequest request;
     request.group_ids = {"g"};
-    return world_.ask<ConsumerGroupDescribeResponse>(request, 1).groups.at(0);
+    return world_.round_trip<ConsumerGroupDescribeResponse>(request, 1).groups.at(0);
   }
   // Ignores members that the coordinator has removed, which may not yet know that they lost their partitions.
   void check_owners() {
@@ -154,15 +154,15 @@ class ConsumerStory {
       }
     }
   }
-  void calm_down() {
+  void check_convergence() {
     is_holding_ = false;
     world_.release();
-    take_answers();
+    process_responses();
     for (int round = 0; round < 25; ++round) {
       world_.advance(5'000);
       for (Client& client : clients_) {
-        beat(client);
-        take_answers();
+        send_heartbeat(client);
+        process_responses();
       }
     }
     const auto group = describe();
@@ -176,7 +176,8 @@ class ConsumerStory {
     }
     size_t expected = 0;
     for (const std::string& name : subscribed)
-      if (const metadata::Topic* known = world_.image().find_topic(name)) expected += known->partitions.size();
+      if (const metadata::Topic* topic_metadata = world_.image().find_topic(name))
+        expected += topic_metadata->partitions.size();
     EXPECT_EQ(owned, expected);
     check_owners();
     const std::string before = world_.shard().durable_state();
@@ -196,7 +197,7 @@ class ConsumerGroupModel : public ::testing::TestWithParam<uint32_t> {};
 
 TEST_P(ConsumerGroupModel, gives_each_partition_one_owner) {
   SCOPED_TRACE("seed " + std::to_string(GetParam()));
-  ConsumerStory(GetParam()).run(500);
+  ConsumerScenario(GetParam()).run(500);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ConsumerGroupModel,

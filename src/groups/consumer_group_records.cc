@@ -111,8 +111,8 @@ void apply_tombstone(ConsumerGroup& group, const ConsumerGroupRecord& record) {
       group.target.erase(record.part);
       break;
     case ConsumerGroupCurrentMemberAssignmentValue::record_type:
-      if (const ConsumerMemberPtr known = group.find(record.part)) {
-        ConsumerMember member = *known;
+      if (const ConsumerMemberPtr existing = group.find(record.part)) {
+        ConsumerMember member = *existing;
         member.epoch = member.previous_epoch = -1;
         member.assigned.clear();
         member.revoking.clear();
@@ -141,7 +141,7 @@ void GroupChange::write(ConsumerGroupRecord record) {
   records_.push_back(encode_typed_record(id_, record));
 }
 
-void GroupChange::write_first(std::vector<CoordinatorRecord> records) {
+void GroupChange::prepend_records(std::vector<CoordinatorRecord> records) {
   records_.insert(records_.begin(), std::make_move_iterator(records.begin()), std::make_move_iterator(records.end()));
 }
 

@@ -63,10 +63,10 @@ class GroupChange {
   void delete_partition_metadata();
   void delete_member(const std::string& member_id);
   void delete_group();
-  void note_checked_topics(uint64_t version) { group_.checked_topics = version; }
+  void set_checked_topics_version(uint64_t version) { group_.checked_topics_version = version; }
 
   // Prepends other records, such as a classic group's tombstone, that must be written atomically with this change.
-  void write_first(std::vector<CoordinatorRecord> records);
+  void prepend_records(std::vector<CoordinatorRecord> records);
 
   [[nodiscard]] bool is_empty() const { return records_.empty(); }
   [[nodiscard]] std::vector<CoordinatorRecord> take_records() { return std::move(records_); }

@@ -26,7 +26,7 @@ bool waits_for_partitions(const ConsumerGroup& group, const ConsumerMember& memb
 
 bool is_empty(const std::optional<std::string>& text) { return text && text->empty(); }
 
-result<void, Refusal> validate_first(const ConsumerGroupHeartbeatRequest& request) {
+result<void, GroupError> validate_join(const ConsumerGroupHeartbeatRequest& request) {
   if (request.rebalance_timeout_ms == -1) return invalid("RebalanceTimeoutMs must be provided in first request.");
   if (!request.topic_partitions || !request.topic_partitions->empty())
     return invalid("TopicPartitions must be empty when (re-)joining.");
@@ -35,19 +35,19 @@ result<void, Refusal> validate_first(const ConsumerGroupHeartbeatRequest& reques
   return {};
 }
 
-result<void, Refusal> validate(const ConsumerGroupHeartbeatRequest& request, int16_t version,
-                               const std::vector<std::string>& assignors) {
+result<void, GroupError> validate(const ConsumerGroupHeartbeatRequest& request, int16_t version,
+                                  const std::vector<std::string>& assignors) {
   // Since version 1, clients generate their own member ids (KIP-1082).
   const bool must_have_id = version >= 1 || request.member_epoch > 0 || request.member_epoch == leave_epoch;
   if (must_have_id && request.member_id.empty()) return invalid("MemberId can't be empty.");
   if (request.group_id.find_first_not_of(" \t\r\n") == std::string::npos) return invalid("GroupId can't be empty.");
   if (is_empty(request.instance_id)) return invalid("InstanceId can't be empty.");
   if (is_empty(request.rack_id)) return invalid("RackId can't be empty.");
-  if (request.member_epoch == 0) MOLDAU_CHECK(validate_first(request));
+  if (request.member_epoch == 0) MOLDAU_CHECK(validate_join(request));
   if (request.member_epoch == static_leave_epoch && !request.instance_id) return invalid("InstanceId can't be null.");
   if (request.member_epoch < static_leave_epoch) return invalid("MemberEpoch is invalid.");
   if (request.server_assignor && std::ranges::count(assignors, *request.server_assignor) == 0)
-    return refuse(ErrorCode::unsupported_assignor,
+    return reject(ErrorCode::unsupported_assignor,
                   fmt::format("ServerAssignor {} is not supported. Supported assignors: {}.", *request.server_assignor,
                               fmt::join(assignors, ", ")));
   return {};
@@ -62,88 +62,90 @@ std::optional<Partitions> owned_by(const ConsumerGroupHeartbeatRequest& request)
 }
 
 // Starts a change to the request's group. A joining member may create the group or convert it from a classic group.
-result<GroupChange, Refusal> open_group(Turn& turn, const ConsumerGroupHeartbeatRequest& request) {
+result<GroupChange, GroupError> open_group(Turn& turn, const ConsumerGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
   const bool is_joining = request.member_epoch == 0;
   Group* group = find_group(turn.shard, id);
   if (group == nullptr) {
     if (is_joining) return GroupChange(id, {});
-    return refuse(ErrorCode::group_id_not_found, fmt::format("Consumer group {} not found.", id));
+    return reject(ErrorCode::group_id_not_found, fmt::format("Consumer group {} not found.", id));
   }
   if (const ConsumerGroup* consumer = as_consumer(group)) return GroupChange(id, *consumer);
   ClassicGroup* classic = as_classic(group);
   if (classic != nullptr && is_joining) {
     if (classic->state != ClassicState::empty) return upgrade(turn, id, *classic);
     GroupChange change(id, {});
-    change.write_first({group_tombstone(id)});
+    change.prepend_records({group_tombstone(id)});
     return change;
   }
-  return refuse(ErrorCode::group_id_not_found, fmt::format("Group {} is not a consumer group.", id));
+  return reject(ErrorCode::group_id_not_found, fmt::format("Group {} is not a consumer group.", id));
 }
 
-bool is_subset(const std::optional<Partitions>& owned, const PartitionEpochs& of) {
+bool is_subset(const std::optional<Partitions>& owned, const PartitionEpochs& assignment) {
   if (!owned) return false;
   return std::ranges::all_of(*owned, [&](const auto& topic) {
-    const auto assigned = of.find(topic.first);
-    return assigned != of.end() &&
-           std::ranges::all_of(topic.second, [&](int32_t one) { return assigned->second.contains(one); });
+    const auto assigned = assignment.find(topic.first);
+    return assigned != assignment.end() &&
+           std::ranges::all_of(topic.second, [&](int32_t partition) { return assigned->second.contains(partition); });
   });
 }
 
-result<void, Refusal> check_epoch(const ConsumerMember& member, const ConsumerGroupHeartbeatRequest& request) {
+result<void, GroupError> check_epoch(const ConsumerMember& member, const ConsumerGroupHeartbeatRequest& request) {
   const int32_t epoch = request.member_epoch;
   // The response with the current epoch may have been lost. Accepting the previous epoch is safe as long as the member
   // owns nothing outside its current assignment. Any other mismatch, except for a rejoin with epoch 0, is fenced: the
   // member might be consuming partitions that have moved.
-  const bool repeats = epoch == member.previous_epoch && is_subset(owned_by(request), member.assigned);
-  if (epoch == 0 || epoch == member.epoch || (epoch < member.epoch && repeats)) return {};
-  return refuse(ErrorCode::fenced_member_epoch,
+  const bool is_retry = epoch == member.previous_epoch && is_subset(owned_by(request), member.assigned);
+  if (epoch == 0 || epoch == member.epoch || (epoch < member.epoch && is_retry)) return {};
+  return reject(ErrorCode::fenced_member_epoch,
                 fmt::format("The consumer group member has a {} member epoch ({}) than the one known by the group "
                             "coordinator ({}). The member must abandon all its partitions and rejoin.",
                             epoch > member.epoch ? "greater" : "smaller", epoch, member.epoch));
 }
 
-result<ConsumerMemberPtr, Refusal> find_static(const ConsumerGroup& group, const std::string& instance_id,
-                                               const std::string& member_id) {
+result<ConsumerMemberPtr, GroupError> find_static(const ConsumerGroup& group, const std::string& instance_id,
+                                                  const std::string& member_id) {
   const ConsumerMemberPtr member = group.find_static(instance_id);
   if (member == nullptr)
-    return refuse(ErrorCode::unknown_member_id, fmt::format("Instance id {} is unknown.", instance_id));
+    return reject(ErrorCode::unknown_member_id, fmt::format("Instance id {} is unknown.", instance_id));
   if (member->id != member_id)
-    return refuse(ErrorCode::fenced_instance_id, fmt::format("Static member {} with instance id {} was fenced by "
+    return reject(ErrorCode::fenced_instance_id, fmt::format("Static member {} with instance id {} was fenced by "
                                                              "member {}.",
                                                              member_id, instance_id, member->id));
   return member;
 }
 
-result<ConsumerMember, Refusal> find_or_make_static(GroupChange& change, const ConsumerGroupHeartbeatRequest& request,
-                                                    const std::string& member_id) {
+result<ConsumerMember, GroupError> find_or_create_static(GroupChange& change,
+                                                         const ConsumerGroupHeartbeatRequest& request,
+                                                         const std::string& member_id) {
   const std::string& instance_id = *request.instance_id;
   if (request.member_epoch != 0) {
     MOLDAU_TRY(const ConsumerMemberPtr member, find_static(change.group(), instance_id, member_id));
     MOLDAU_CHECK(check_epoch(*member, request));
     return *member;
   }
-  const ConsumerMemberPtr known = change.group().find_static(request.instance_id);
-  if (known == nullptr) return ConsumerMember{.id = member_id};
-  if (!known->classic && known->epoch != static_leave_epoch)
-    return refuse(ErrorCode::unreleased_instance_id,
+  const ConsumerMemberPtr existing = change.group().find_static(request.instance_id);
+  if (existing == nullptr) return ConsumerMember{.id = member_id};
+  if (!existing->classic && existing->epoch != static_leave_epoch)
+    return reject(ErrorCode::unreleased_instance_id,
                   fmt::format("Static member {} with instance id {} cannot join the group because the instance id is "
                               "owned by member {}.",
-                              member_id, instance_id, known->id));
-  return take_over(change, *known, member_id);
+                              member_id, instance_id, existing->id));
+  return replace_static_consumer(change, *existing, member_id);
 }
 
-std::unexpected<Refusal> unknown_member(const std::string& group_id, const std::string& member_id) {
-  return refuse(ErrorCode::unknown_member_id,
+std::unexpected<GroupError> unknown_member(const std::string& group_id, const std::string& member_id) {
+  return reject(ErrorCode::unknown_member_id,
                 fmt::format("Member {} is not a member of group {}.", member_id, group_id));
 }
 
-result<ConsumerMember, Refusal> find_or_make_member(GroupChange& change, const ConsumerGroupHeartbeatRequest& request,
-                                                    const std::string& member_id) {
-  if (request.instance_id) return find_or_make_static(change, request, member_id);
-  if (const ConsumerMemberPtr known = change.group().find(member_id)) {
-    MOLDAU_CHECK(check_epoch(*known, request));
-    return *known;
+result<ConsumerMember, GroupError> find_or_create_member(GroupChange& change,
+                                                         const ConsumerGroupHeartbeatRequest& request,
+                                                         const std::string& member_id) {
+  if (request.instance_id) return find_or_create_static(change, request, member_id);
+  if (const ConsumerMemberPtr existing = change.group().find(member_id)) {
+    MOLDAU_CHECK(check_epoch(*existing, request));
+    return *existing;
   }
   if (request.member_epoch != 0) return unknown_member(request.group_id, member_id);
   return ConsumerMember{.id = member_id};
@@ -175,41 +177,41 @@ void add_assignment(ConsumerGroupHeartbeatResponse& response, const PartitionEpo
   }
 }
 
-result<ConsumerMemberPtr, Refusal> find_leaving(const ConsumerGroup& group,
-                                                const ConsumerGroupHeartbeatRequest& request) {
+result<ConsumerMemberPtr, GroupError> find_leaving(const ConsumerGroup& group,
+                                                   const ConsumerGroupHeartbeatRequest& request) {
   if (request.instance_id) return find_static(group, *request.instance_id, request.member_id);
   const ConsumerMemberPtr member = group.find(request.member_id);
   if (member == nullptr) return unknown_member(request.group_id, request.member_id);
   return member;
 }
 
-result<void, Refusal> leave(Turn& turn, const Call& call, const ConsumerGroupHeartbeatRequest& request) {
+result<void, GroupError> leave(Turn& turn, const Call& call, const ConsumerGroupHeartbeatRequest& request) {
   const ConsumerGroup* group = find_consumer(turn.shard, request.group_id);
   if (group == nullptr)
-    return refuse(ErrorCode::group_id_not_found, fmt::format("Group {} is not a consumer group.", request.group_id));
+    return reject(ErrorCode::group_id_not_found, fmt::format("Group {} is not a consumer group.", request.group_id));
   MOLDAU_TRY(const ConsumerMemberPtr member, find_leaving(*group, request));
   ConsumerGroupHeartbeatResponse response;
   response.member_id = request.member_id;
   response.member_epoch = request.member_epoch;
   if (request.member_epoch == static_leave_epoch) {
     log_info("group {}: static member {} left temporarily", request.group_id, member->id);
-    ConsumerMember away = *member;
-    away.epoch = static_leave_epoch;
-    away.revoking.clear();
-    for (auto& [topic_id, epochs] : away.assigned)
+    ConsumerMember leaving_member = *member;
+    leaving_member.epoch = static_leave_epoch;
+    leaving_member.revoking.clear();
+    for (auto& [topic_id, epochs] : leaving_member.assigned)
       for (auto& [partition, epoch] : epochs) epoch = 0;  // lets its replacement commit their offsets
     GroupChange change(request.group_id, *group);
-    change.write_assignment(away);
+    change.write_assignment(leaving_member);
     reply_when_committed(turn, call, std::move(change), std::move(response));
     return {};
   }
   log_info("group {}: member {} left", request.group_id, member->id);
-  InFlight* in_flight = remove_members(turn, request.group_id, {member->id});
+  InFlightAppend* in_flight = remove_members(turn, request.group_id, {member->id});
   in_flight->replies.push_back({{call.token, std::move(response)}, call.version});
   return {};
 }
 
-result<void, Refusal> serve(Turn& turn, const Call& call, const ConsumerHeartbeat& heartbeat) {
+result<void, GroupError> serve(Turn& turn, const Call& call, const ConsumerHeartbeat& heartbeat) {
   const ConsumerGroupHeartbeatRequest& request = heartbeat.request;
   const metadata::ConsumerGroupsConfig& config = turn.shard.config.consumer;
   MOLDAU_CHECK(validate(request, call.version, config.assignors));
@@ -220,13 +222,13 @@ result<void, Refusal> serve(Turn& turn, const Call& call, const ConsumerHeartbea
   const bool is_known =
       change.group().find(member_id) != nullptr || change.group().find_static(request.instance_id) != nullptr;
   if (!is_known && std::cmp_greater_equal(change.group().members().size(), config.max_size))
-    return refuse(ErrorCode::group_max_size_reached,
+    return reject(ErrorCode::group_max_size_reached,
                   fmt::format("The consumer group has reached its maximum capacity of {} members.", config.max_size));
 
-  MOLDAU_TRY(const ConsumerMember before, find_or_make_member(change, request, member_id));
+  MOLDAU_TRY(const ConsumerMember before, find_or_create_member(change, request, member_id));
   const ConsumerMember after = updated(before, request, call);
   const MatchedTopics* matched = nullptr;
-  if (const std::string& regex = after.subscription->regex; must_match(turn, change.group(), regex)) {
+  if (const std::string& regex = after.subscription->regex; needs_regex_resolution(turn, change.group(), regex)) {
     if (!heartbeat.matched || heartbeat.matched->regex != regex) {
       reply(turn, call.token, RegexToMatch{regex});
       return {};
@@ -246,9 +248,9 @@ result<void, Refusal> serve(Turn& turn, const Call& call, const ConsumerHeartbea
   response.heartbeat_interval_ms = settings.heartbeat_interval_ms;
   if (waits_for_partitions(change.group(), *member))
     response.heartbeat_interval_ms = std::min(settings.heartbeat_interval_ms, waiting_interval_ms);
-  const bool says_all = request.rebalance_timeout_ms != -1 && request.topic_partitions &&
-                        (request.subscribed_topic_names || request.subscribed_topic_regex);
-  if (request.member_epoch == 0 || says_all || before.assigned != member->assigned)
+  const bool is_full_request = request.rebalance_timeout_ms != -1 && request.topic_partitions &&
+                               (request.subscribed_topic_names || request.subscribed_topic_regex);
+  if (request.member_epoch == 0 || is_full_request || before.assigned != member->assigned)
     add_assignment(response, member->assigned);
   reply_when_committed(turn, call, std::move(change), std::move(response));
   return {};
@@ -257,11 +259,11 @@ result<void, Refusal> serve(Turn& turn, const Call& call, const ConsumerHeartbea
 }  // namespace
 
 void consumer_heartbeat(Turn& turn, const Call& call, const ConsumerHeartbeat& heartbeat) {
-  const auto served = serve(turn, call, heartbeat);
-  if (served) return;
+  const auto status = serve(turn, call, heartbeat);
+  if (status) return;
   ConsumerGroupHeartbeatResponse response;
-  response.error_code = served.error().error;
-  response.error_message = served.error().message;
+  response.error_code = status.error().error;
+  response.error_message = status.error().message;
   reply(turn, call.token, std::move(response));
 }
 

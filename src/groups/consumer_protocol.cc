@@ -28,11 +28,11 @@ template <class Topics>
 Partitions by_id(const Topics& topics, const metadata::MetadataImage& image) {
   Partitions partitions;
   for (const auto& topic : topics) {
-    const metadata::Topic* known = image.find_topic(topic.topic);
-    if (known == nullptr || topic.partitions.empty()) continue;
-    auto& listed = partitions[known->id];
-    listed.insert(listed.end(), topic.partitions.begin(), topic.partitions.end());
-    std::ranges::sort(listed);
+    const metadata::Topic* topic_metadata = image.find_topic(topic.topic);
+    if (topic_metadata == nullptr || topic.partitions.empty()) continue;
+    auto& entry = partitions[topic_metadata->id];
+    entry.insert(entry.end(), topic.partitions.begin(), topic.partitions.end());
+    std::ranges::sort(entry);
   }
   return partitions;
 }
@@ -55,12 +55,12 @@ Bytes encode_assignment(const Partitions& partitions, ByteView subscription, con
   for (const auto& [topic_id, assigned] : partitions) {
     const metadata::Topic* topic = image.find_topic(topic_id);
     if (topic == nullptr) continue;
-    auto& listed = assignment.assigned_partitions.emplace_back();
-    listed.topic = topic->name;
-    listed.partitions = assigned;
+    auto& entry = assignment.assigned_partitions.emplace_back();
+    entry.topic = topic->name;
+    entry.partitions = assigned;
   }
-  const int16_t wanted = subscription.size() < 2 ? int16_t{0} : load_be<int16_t>(subscription.data());
-  const int16_t version = std::clamp<int16_t>(wanted, 0, ConsumerProtocolAssignment::valid_versions.max);
+  const int16_t subscription_version = subscription.size() < 2 ? int16_t{0} : load_be<int16_t>(subscription.data());
+  const int16_t version = std::clamp<int16_t>(subscription_version, 0, ConsumerProtocolAssignment::valid_versions.max);
   protocol::Writer writer;
   writer.int16(version);
   protocol::encode(writer, assignment, version);

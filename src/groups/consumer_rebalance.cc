@@ -13,17 +13,17 @@ namespace moldau::groups {
 namespace {
 
 // After topics are created or deleted, the next heartbeat re-resolves a regular expression, but at most this often.
-constexpr int64_t regex_pause_ms = 5'000;
+constexpr int64_t min_regex_refresh_interval_ms = 5'000;
 
 // Deletes the resolved regular expressions that no longer have subscribers.
 void drop_unused_regexes(GroupChange& change) {
   const auto resolved = change.group().resolved_regexes;
   for (const auto& [regex, topics] : resolved)
-    if (change.group().subscribers_of(regex) == 0) change.delete_regex(regex);
+    if (change.group().regex_subscriber_count(regex) == 0) change.delete_regex(regex);
 }
 
 // Returns whether the topics have changed.
-bool store_matched(const Turn& turn, GroupChange& change, const MatchedTopics& matched) {
+bool store_resolved_regex(const Turn& turn, GroupChange& change, const MatchedTopics& matched) {
   const ResolvedRegexPtr* before = change.group().resolved_regexes.find(matched.regex);
   const bool has_changed = before == nullptr || (*before)->topics != matched.topics;
   change.write_regex(matched.regex, {matched.topics, matched.metadata_offset, turn.now_ms});
@@ -32,17 +32,17 @@ bool store_matched(const Turn& turn, GroupChange& change, const MatchedTopics& m
 
 // Bumps the group epoch if members or subscriptions have changed (`force_bump`), or if the metadata of the subscribed
 // topics has changed.
-void update_epoch(Turn& turn, GroupChange& change, bool must_rise) {
+void update_epoch(Turn& turn, GroupChange& change, bool force_bump) {
   const ConsumerGroup& group = change.group();
   TopicView& topics = turn.shard.topics;
-  if (!must_rise && group.checked_topics == topics.version()) return;
+  if (!force_bump && group.checked_topics_version == topics.version()) return;
   const int64_t hash = topics.hash_of(group.subscribed_topics());
-  if (must_rise || hash != group.metadata_hash) {
+  if (force_bump || hash != group.metadata_hash) {
     change.write_epoch(group.epoch + 1, hash);
     ++turn.shard.rebalances;
   }
   if (group.has_partition_metadata) change.delete_partition_metadata();
-  change.note_checked_topics(topics.version());
+  change.set_checked_topics_version(topics.version());
 }
 
 void update_target(Turn& turn, GroupChange& change, int32_t interval_ms) {
@@ -68,8 +68,8 @@ bool is_same_assignment(const ConsumerMember& a, const ConsumerMember& b) {
          a.revoking == b.revoking;
 }
 
-result<void, Refusal> reconcile_member(Turn& turn, GroupChange& change, const std::string& member_id,
-                                       bool has_subscription_changed, const std::optional<Partitions>& owned) {
+result<void, GroupError> reconcile_member(Turn& turn, GroupChange& change, const std::string& member_id,
+                                          bool has_subscription_changed, const std::optional<Partitions>& owned) {
   const ConsumerGroup& group = change.group();
   const ConsumerMemberPtr member = group.find(member_id);
   if (!has_subscription_changed && member->is_reconciled_to(group.target_epoch)) return {};
@@ -83,7 +83,8 @@ result<void, Refusal> reconcile_member(Turn& turn, GroupChange& change, const st
                                         .has_subscription_changed = has_subscription_changed,
                                         .owned = owned});
   if (!next)
-    return fail(Refusal{next.error(), "The member is in an unknown state. It must abandon its partitions and rejoin."});
+    return fail(
+        GroupError{next.error(), "The member is in an unknown state. It must abandon its partitions and rejoin."});
   if (is_same_assignment(*next, *member)) return {};
   change.write_assignment(*next);
   if (next->classic) return {};  // covered by the JoinGroup and SyncGroup timeouts
@@ -100,7 +101,7 @@ bool is_same_metadata(const ConsumerMember& a, const ConsumerMember& b) {
          a.assignor == b.assignor && *a.subscription == *b.subscription && a.classic == b.classic;
 }
 
-std::string_view missed(DeadlineKind kind) {
+std::string_view timeout_reason(DeadlineKind kind) {
   switch (kind) {
     case DeadlineKind::session:
       return "sent no heartbeat within its session timeout";
@@ -120,16 +121,17 @@ ConsumerSettings refresh_view(Turn& turn, const std::string& group_id) {
   return consumer_settings(turn.shard.config, turn.shard.topics.image(), group_id);
 }
 
-bool must_match(const Turn& turn, const ConsumerGroup& group, const std::string& regex) {
+bool needs_regex_resolution(const Turn& turn, const ConsumerGroup& group, const std::string& regex) {
   if (regex.empty() || !turn.may_assign()) return false;
-  const ResolvedRegexPtr* known = group.resolved_regexes.find(regex);
-  if (known == nullptr) return true;
-  const int64_t age_ms = turn.now_ms - (*known)->timestamp_ms;
-  return (age_ms >= regex_pause_ms && (*known)->version < turn.shard.topics.names_changed_at()) ||
+  const ResolvedRegexPtr* resolved = group.resolved_regexes.find(regex);
+  if (resolved == nullptr) return true;
+  const int64_t age_ms = turn.now_ms - (*resolved)->timestamp_ms;
+  return (age_ms >= min_regex_refresh_interval_ms && (*resolved)->version < turn.shard.topics.names_changed_at()) ||
          age_ms >= turn.shard.config.consumer.regex_refresh_interval_ms;
 }
 
-ConsumerMember take_over(GroupChange& change, const ConsumerMember& replaced, const std::string& member_id) {
+ConsumerMember replace_static_consumer(GroupChange& change, const ConsumerMember& replaced,
+                                       const std::string& member_id) {
   const PartitionsPtr target = change.group().target_of(replaced.id);
   ConsumerMember joining = replaced;
   joining.id = member_id;
@@ -141,40 +143,40 @@ ConsumerMember take_over(GroupChange& change, const ConsumerMember& replaced, co
   return joining;
 }
 
-result<void, Refusal> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update) {
+result<void, GroupError> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update) {
   const ConsumerMember& before = update.before;
   const ConsumerMember& after = update.after;
   const std::string& default_assignor = turn.shard.config.consumer.assignors.front();
-  const bool has_changed_vote = before.assignor != after.assignor;
+  const bool preference_changed = before.assignor != after.assignor;
   const auto preferred = [&] { return change.group().preferred_assignor().value_or(default_assignor); };
-  const std::string preferred_before = has_changed_vote ? preferred() : "";
+  const std::string preferred_before = preference_changed ? preferred() : "";
   if (change.group().find(after.id) == nullptr || !is_same_metadata(before, after)) change.write_member(after);
   const bool has_subscription_changed = *before.subscription != *after.subscription;
   drop_unused_regexes(change);
-  const bool has_other_topics = update.matched != nullptr && store_matched(turn, change, *update.matched);
-  const bool has_other_assignor = has_changed_vote && preferred_before != preferred();
-  update_epoch(turn, change, has_subscription_changed || has_other_topics || has_other_assignor);
+  const bool regex_topics_changed = update.matched != nullptr && store_resolved_regex(turn, change, *update.matched);
+  const bool assignor_changed = preference_changed && preferred_before != preferred();
+  update_epoch(turn, change, has_subscription_changed || regex_topics_changed || assignor_changed);
   update_target(turn, change, refresh_view(turn, change.id()).assignment_interval_ms);
   return reconcile_member(turn, change, after.id, has_subscription_changed, update.owned);
 }
 
-InFlight* commit(Turn& turn, GroupChange change) {
+InFlightAppend* commit(Turn& turn, GroupChange change) {
   if (!change.is_empty()) {
     std::vector<CoordinatorRecord> records = change.take_records();
     return &append_group(turn, change.id(), std::move(records), change.group());
   }
   if (ConsumerGroup* group = find_consumer(turn.shard, change.id()))
-    group->checked_topics = change.group().checked_topics;
+    group->checked_topics_version = change.group().checked_topics_version;
   return nullptr;
 }
 
 void reply_when_committed(Turn& turn, const Call& call, GroupChange change, Response response) {
-  InFlight* in_flight = commit(turn, std::move(change));
-  if (in_flight == nullptr) return reply_when_settled(turn, call, std::move(response));
+  InFlightAppend* in_flight = commit(turn, std::move(change));
+  if (in_flight == nullptr) return reply_after_commit(turn, call, std::move(response));
   in_flight->replies.push_back({{call.token, std::move(response)}, call.version});
 }
 
-InFlight* remove_members(Turn& turn, const std::string& group_id, const std::vector<std::string>& member_ids) {
+InFlightAppend* remove_members(Turn& turn, const std::string& group_id, const std::vector<std::string>& member_ids) {
   const ConsumerGroup* group = find_consumer(turn.shard, group_id);
   if (group == nullptr || member_ids.empty()) return nullptr;
   refresh_view(turn, group_id);
@@ -211,10 +213,10 @@ void restart_sessions(Turn& turn, Group& group) {
   }
 }
 
-void consumer_deadline_passed(Turn& turn, const DeadlineKey& key) {
+void on_consumer_timeout(Turn& turn, const DeadlineKey& key) {
   const ConsumerGroup* group = find_consumer(turn.shard, key.group);
   if (group == nullptr || group->find(key.member) == nullptr) return;
-  log_info("group {}: removed member {}: it {}", key.group, key.member, missed(key.kind));
+  log_info("group {}: removed member {}: it {}", key.group, key.member, timeout_reason(key.kind));
   remove_members(turn, key.group, {key.member});
 }
 

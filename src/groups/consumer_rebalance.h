@@ -14,7 +14,7 @@
 namespace moldau::groups {
 
 // The error for a rejected request. Classic protocol responses have no field for the message.
-struct Refusal {
+struct GroupError {
   ErrorCode error = ErrorCode::none;
   std::string message;
 };
@@ -23,11 +23,12 @@ struct Refusal {
 ConsumerSettings refresh_view(Turn& turn, const std::string& group_id);
 
 // Whether a regular expression is unresolved or its resolved topics are stale.
-[[nodiscard]] bool must_match(const Turn& turn, const ConsumerGroup& group, const std::string& regex);
+[[nodiscard]] bool needs_regex_resolution(const Turn& turn, const ConsumerGroup& group, const std::string& regex);
 
 // Replaces a static member with a joining member that has the same instance id (KIP-345). The new member inherits the
 // assignment, which avoids a rebalance. Returns the new member.
-ConsumerMember take_over(GroupChange& change, const ConsumerMember& replaced, const std::string& member_id);
+ConsumerMember replace_static_consumer(GroupChange& change, const ConsumerMember& replaced,
+                                       const std::string& member_id);
 
 struct MemberUpdate {
   const ConsumerMember& before;
@@ -36,16 +37,16 @@ struct MemberUpdate {
   std::optional<Partitions> owned;         // as reported by the member
 };
 // Runs all steps for a joining or heartbeating member. `change` must not contain `after` yet.
-[[nodiscard]] result<void, Refusal> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update);
+[[nodiscard]] result<void, GroupError> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update);
 
 // Appends the records of a change. If there are none, updates only the non-persistent state and returns null.
-InFlight* commit(Turn& turn, GroupChange change);
+InFlightAppend* commit(Turn& turn, GroupChange change);
 // Sends the response once the change is committed.
 void reply_when_committed(Turn& turn, const Call& call, GroupChange change, Response response);
 
 // Removes members and bumps the group epoch. If only classic protocol members remain, the group may be downgraded to a
 // classic group. Returns null if there was nothing to write.
-InFlight* remove_members(Turn& turn, const std::string& group_id, const std::vector<std::string>& member_ids);
+InFlightAppend* remove_members(Turn& turn, const std::string& group_id, const std::vector<std::string>& member_ids);
 
 void restart_consumer_session(Turn& turn, const std::string& group_id, const std::string& member_id,
                               int64_t timeout_ms);
@@ -53,14 +54,14 @@ void restart_consumer_session(Turn& turn, const std::string& group_id, const std
 void restart_sessions(Turn& turn, Group& group);
 
 // Removes a member whose session timeout or rebalance timeout has expired.
-void consumer_deadline_passed(Turn& turn, const DeadlineKey& key);
+void on_consumer_timeout(Turn& turn, const DeadlineKey& key);
 
-[[nodiscard]] inline std::unexpected<Refusal> refuse(ErrorCode error, std::string message) {
-  return fail(Refusal{error, std::move(message)});
+[[nodiscard]] inline std::unexpected<GroupError> reject(ErrorCode error, std::string message) {
+  return fail(GroupError{error, std::move(message)});
 }
 
-[[nodiscard]] inline std::unexpected<Refusal> invalid(std::string message) {
-  return refuse(ErrorCode::invalid_request, std::move(message));
+[[nodiscard]] inline std::unexpected<GroupError> invalid(std::string message) {
+  return reject(ErrorCode::invalid_request, std::move(message));
 }
 
 }  // namespace moldau::groups

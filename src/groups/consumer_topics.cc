@@ -14,8 +14,8 @@ using metadata::Topic;
 bool have_same_names(const MetadataImage& a, const MetadataImage& b) {
   return a.topics_by_name.size() == b.topics_by_name.size() &&
          std::ranges::equal(
-             a.topics_by_name, b.topics_by_name, {}, [](const auto& one) { return one.second->id; },
-             [](const auto& one) { return one.second->id; });
+             a.topics_by_name, b.topics_by_name, {}, [](const auto& entry) { return entry.second->id; },
+             [](const auto& entry) { return entry.second->id; });
 }
 
 HashedTopic to_hash(const Topic& topic, const MetadataImage& image) {
@@ -34,9 +34,9 @@ HashedTopic to_hash(const Topic& topic, const MetadataImage& image) {
 
 void TopicView::update(MetadataImagePtr image) {
   if (image == image_) return;
-  const bool has_new_brokers = !image->brokers.shares_all_with(image_->brokers);
+  const bool has_new_brokers = !image->brokers.shares_root_with(image_->brokers);
   if (has_new_brokers) hashes_.clear();
-  if (has_new_brokers || !image->topics_by_name.shares_all_with(image_->topics_by_name)) {
+  if (has_new_brokers || !image->topics_by_name.shares_root_with(image_->topics_by_name)) {
     ++version_;
     if (!have_same_names(*image, *image_)) names_changed_at_ = image->offset.value();
   }
@@ -48,9 +48,9 @@ int64_t TopicView::hash_of(const std::set<std::string>& topics) {
   for (const std::string& name : topics) {
     const metadata::TopicPtr* topic = image_->topics_by_name.find(name);
     if (topic == nullptr) continue;
-    Hashed& known = hashes_[name];
-    if (known.topic != *topic) known = {*topic, topic_hash(to_hash(**topic, *image_))};
-    hashes.emplace(name, known.hash);
+    CachedHash& cached = hashes_[name];
+    if (cached.topic != *topic) cached = {*topic, topic_hash(to_hash(**topic, *image_))};
+    hashes.emplace(name, cached.hash);
   }
   return group_hash(hashes);
 }

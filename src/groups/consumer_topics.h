@@ -32,14 +32,14 @@ class TopicView {
   [[nodiscard]] std::set<Uuid> ids_of(const std::vector<std::string>& topics) const;
 
  private:
-  struct Hashed {
+  struct CachedHash {
     metadata::TopicPtr topic;
     int64_t hash = 0;
   };
   metadata::MetadataImagePtr image_ = std::make_shared<const metadata::MetadataImage>();
   uint64_t version_ = 1;
   int64_t names_changed_at_ = 0;
-  std::map<std::string, Hashed> hashes_;
+  std::map<std::string, CachedHash> hashes_;
 };
 
 // Computes the target assignment of all members. Returns one entry for each member.

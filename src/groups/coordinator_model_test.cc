@@ -15,16 +15,16 @@
 namespace moldau::groups {
 namespace {
 
-using Place = std::tuple<std::string, std::string, int32_t>;  // group, topic, partition
+using GroupTopicPartition = std::tuple<std::string, std::string, int32_t>;  // group, topic, partition
 
-struct Sent {
+struct SentRequest {
   ReplyToken token = 0;
-  std::function<void()> take_answer;
+  std::function<void()> on_response;
 };
 
-class Story {
+class CoordinatorScenario {
  public:
-  explicit Story(uint32_t seed) : random_(seed), world_(config()) {
+  explicit CoordinatorScenario(uint32_t seed) : random_(seed), world_(config()) {
     for (int i = 0; i < 12; ++i) {
       Member& member = clients_.emplace_back(Member{world_});
       member.group = "group-" + std::to_string(pick(4));
@@ -43,13 +43,13 @@ class Story {
       check_offsets();
     }
     world_.release();
-    note_answers();
+    process_responses();
     check_restart();
   }
 
  private:
   static GroupConfig config() { return {.initial_rebalance_delay_ms = 500, .offsets_retention_ms = 1'000'000'000'000}; }
-  int pick(int below) { return static_cast<int>(random_() % static_cast<uint32_t>(below)); }
+  int pick(int bound) { return static_cast<int>(random_() % static_cast<uint32_t>(bound)); }
 
   void step() {
     Member& client = clients_[static_cast<std::size_t>(pick(static_cast<int>(clients_.size())))];
@@ -82,7 +82,7 @@ class Story {
         world_.hold();
         break;
       case 11:
-        settle_one();
+        complete_one_append();
         break;
       case 12:
         if (pick(4) == 0) restart();
@@ -94,13 +94,13 @@ class Story {
         end_transaction();
         break;
     }
-    collect();
+    collect_join_responses();
   }
 
   void start_join(Member& client) {
     if (pick(10) == 0) client.id.clear();
     client.join();
-    joining_[client.waiting] = &client;
+    joining_[client.pending_token] = &client;
   }
   void sync(Member& client) {
     if (client.generation < 0) return;
@@ -115,28 +115,28 @@ class Story {
     client.generation = -1;
   }
   // Reads the generations from JoinGroup responses.
-  void collect() {
-    std::erase_if(joining_, [&](const auto& one) {
-      if (!world_.answered(one.first)) return false;
-      const auto response = world_.answer<JoinGroupResponse>(one.first);
+  void collect_join_responses() {
+    std::erase_if(joining_, [&](const auto& entry) {
+      if (!world_.has_response(entry.first)) return false;
+      const auto response = world_.take_response<JoinGroupResponse>(entry.first);
       if (response.error_code != ErrorCode::none) {
-        if (response.error_code == ErrorCode::unknown_member_id) one.second->id.clear();
+        if (response.error_code == ErrorCode::unknown_member_id) entry.second->id.clear();
         return true;
       }
-      one.second->id = response.member_id;
-      one.second->generation = response.generation_id;
-      one.second->leader = response.leader;
-      one.second->seen_members.clear();
-      for (const auto& member : response.members) one.second->seen_members.push_back(member.member_id);
+      entry.second->id = response.member_id;
+      entry.second->generation = response.generation_id;
+      entry.second->leader = response.leader;
+      entry.second->seen_members.clear();
+      for (const auto& member : response.members) entry.second->seen_members.push_back(member.member_id);
       return true;
     });
-    note_answers();
+    process_responses();
   }
 
   void commit(Member& client) {
-    const Place place{client.group, pick(2) == 0 ? "t" : "u", pick(3)};
+    const GroupTopicPartition key{client.group, pick(2) == 0 ? "t" : "u", pick(3)};
     const int64_t offset = ++next_offset_;
-    auto request = client.commit_request(std::get<1>(place), std::get<2>(place), offset);
+    auto request = client.commit_request(std::get<1>(key), std::get<2>(key), offset);
     if (pick(2) == 0) {  // commit as an admin client
       request.member_id.clear();
       request.group_instance_id.reset();
@@ -144,48 +144,47 @@ class Story {
     }
     const ReplyToken token = world_.send(request, 9);
     sent_.push_back({token, [=, this] {
-                       const auto response = world_.answer<OffsetCommitResponse>(token);
-                       if (response.topics[0].partitions[0].error_code == ErrorCode::none)
-                         acknowledged_[place] = offset;
+                       const auto response = world_.take_response<OffsetCommitResponse>(token);
+                       if (response.topics[0].partitions[0].error_code == ErrorCode::none) acknowledged_[key] = offset;
                      }});
-    note_answers();
+    process_responses();
   }
   void commit_in_transaction(const Member& client) {
-    const Place place{client.group, pick(2) == 0 ? "t" : "u", pick(3)};
+    const GroupTopicPartition key{client.group, pick(2) == 0 ? "t" : "u", pick(3)};
     const int64_t offset = ++next_offset_;
     TransactionalCommit commit;
     commit.request.group_id = client.group;
     commit.request.producer_id = pick(3);
     auto& topic = commit.request.topics.emplace_back();
-    topic.name = std::get<1>(place);
+    topic.name = std::get<1>(key);
     auto& partition = topic.partitions.emplace_back();
-    partition.partition_index = std::get<2>(place);
+    partition.partition_index = std::get<2>(key);
     partition.committed_offset = offset;
     const ReplyToken token = world_.send(commit, 5);
     sent_.push_back({token, [=, this, producer = commit.request.producer_id] {
-                       const auto response = world_.answer<protocol::TxnOffsetCommitResponse>(token);
+                       const auto response = world_.take_response<protocol::TxnOffsetCommitResponse>(token);
                        if (response.topics[0].partitions[0].error_code == ErrorCode::none)
-                         pending_[producer][place] = offset;
+                         pending_[producer][key] = offset;
                      }});
-    note_answers();
+    process_responses();
   }
   void end_transaction() {
-    const auto ending = marker(pick(3), pick(3) != 0);
-    const ReplyToken token = world_.send(ending, 1);
+    const auto txn_marker = marker(pick(3), pick(3) != 0);
+    const ReplyToken token = world_.send(txn_marker, 1);
     sent_.push_back({token, [=, this] {
-                       if (world_.answer<MarkerWritten>(token).error_code != ErrorCode::none) return;
-                       const auto ended = std::exchange(pending_[ending.producer_id.value()], {});
+                       if (world_.take_response<MarkerWritten>(token).error_code != ErrorCode::none) return;
+                       const auto txn_offsets = std::exchange(pending_[txn_marker.producer_id.value()], {});
                        // Offsets only increase, so the largest is the latest commit.
-                       for (const auto& [place, offset] : ended)
-                         if (ending.is_commit) acknowledged_[place] = std::max(acknowledged_[place], offset);
+                       for (const auto& [key, offset] : txn_offsets)
+                         if (txn_marker.is_commit) acknowledged_[key] = std::max(acknowledged_[key], offset);
                      }});
-    note_answers();
+    process_responses();
   }
   // Requests take effect in the order in which they were sent.
-  void note_answers() {
-    std::erase_if(sent_, [&](const Sent& one) {
-      if (!world_.answered(one.token)) return false;
-      one.take_answer();
+  void process_responses() {
+    std::erase_if(sent_, [&](const SentRequest& entry) {
+      if (!world_.has_response(entry.token)) return false;
+      entry.on_response();
       return true;
     });
   }
@@ -194,24 +193,24 @@ class Story {
     protocol::DeleteGroupsRequest request;
     request.groups_names = {"group-" + std::to_string(pick(4))};
     const ReplyToken token = world_.send(request, 2);
-    sent_.push_back({token, [=, this, group = request.groups_names[0]] {
-                       if (world_.answer<protocol::DeleteGroupsResponse>(token).results[0].error_code !=
-                           ErrorCode::none)
-                         return;
-                       const auto is_of_group = [&](const auto& one) { return std::get<0>(one.first) == group; };
-                       std::erase_if(acknowledged_, is_of_group);
-                       for (auto& [producer, offsets] : pending_) std::erase_if(offsets, is_of_group);
-                     }});
-    note_answers();
+    sent_.push_back(
+        {token, [=, this, group = request.groups_names[0]] {
+           if (world_.take_response<protocol::DeleteGroupsResponse>(token).results[0].error_code != ErrorCode::none)
+             return;
+           const auto belongs_to_group = [&](const auto& entry) { return std::get<0>(entry.first) == group; };
+           std::erase_if(acknowledged_, belongs_to_group);
+           for (auto& [producer, offsets] : pending_) std::erase_if(offsets, belongs_to_group);
+         }});
+    process_responses();
     if (!sent_.empty()) {
       world_.release();
-      note_answers();
+      process_responses();
     }
   }
-  void settle_one() {
+  void complete_one_append() {
     if (world_.held() == 0) return;
     if (may_fail_ && pick(4) == 0) {
-      stores_failed_ = true;
+      has_failed_append_ = true;
       world_.fail(pick(2) == 0 ? ErrorCode::not_enough_replicas : ErrorCode::kafka_storage_error);
     } else if (pick(4) == 0) {
       world_.release();
@@ -230,7 +229,7 @@ class Story {
 
   // Reads without require_stable must return exactly the acknowledged offsets.
   void check_offsets() {
-    std::map<Place, int64_t> seen;
+    std::map<GroupTopicPartition, int64_t> seen;
     world_.shard().for_each_offset(
         [&](const std::string& group, const std::string& topic, int32_t partition, const CommittedOffset& offset) {
           seen[{group, topic, partition}] = offset.offset;
@@ -251,7 +250,7 @@ class Story {
         std::istringstream words(line);
         std::string kind, group;
         words >> kind >> group;
-        if (kind == "group" && stores_failed_) continue;
+        if (kind == "group" && has_failed_append_) continue;
         if (kind == "offset") words >> group >> group;
         by_group[group] += line + "\n";
       }
@@ -267,20 +266,20 @@ class Story {
   std::mt19937 random_;
   TestWorld world_;
   std::deque<Member> clients_;
-  std::map<Place, int64_t> acknowledged_;
-  std::map<int64_t, std::map<Place, int64_t>> pending_;  // by producer
-  std::vector<Sent> sent_;
+  std::map<GroupTopicPartition, int64_t> acknowledged_;
+  std::map<int64_t, std::map<GroupTopicPartition, int64_t>> pending_;  // by producer
+  std::vector<SentRequest> sent_;
   std::map<ReplyToken, Member*> joining_;
   int64_t next_offset_ = 0;
   bool may_fail_ = random_() % 2 == 0;
-  bool stores_failed_ = false;
+  bool has_failed_append_ = false;
 };
 
 class CoordinatorModel : public ::testing::TestWithParam<uint32_t> {};
 
 TEST_P(CoordinatorModel, keeps_acknowledged_offsets_and_restores_them_after_a_restart) {
   SCOPED_TRACE("seed " + std::to_string(GetParam()));
-  Story(GetParam()).run(600);
+  CoordinatorScenario(GetParam()).run(600);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, CoordinatorModel,

@@ -18,8 +18,8 @@ int32_t coordinator_partition(std::string_view id, int32_t partitions) {
 
 protocol::FindCoordinatorResponse find_coordinator(
     const protocol::FindCoordinatorRequest& request, int16_t version,
-    const std::function<CoordinatorPlace(CoordinatorKeyType, const std::string& key)>& locate) {
-  const auto place_of = [&](const std::string& key) -> CoordinatorPlace {
+    const std::function<CoordinatorLocation(CoordinatorKeyType, const std::string& key)>& locate) {
+  const auto location_of = [&](const std::string& key) -> CoordinatorLocation {
     const bool known = request.key_type >= 0 && request.key_type <= 2;
     const auto type = static_cast<CoordinatorKeyType>(request.key_type);
     if (!known || (type == CoordinatorKeyType::share && version < 6)) return {.error = ErrorCode::invalid_request};
@@ -27,25 +27,26 @@ protocol::FindCoordinatorResponse find_coordinator(
   };
   protocol::FindCoordinatorResponse response;
   if (version < 4) {
-    CoordinatorPlace place = place_of(request.key);
-    response.error_code = place.error;
-    response.error_message = place.message ? *place.message : std::string(protocol::error_message(place.error));
-    response.node_id = place.node_id;
-    response.host = std::move(place.host);
-    response.port = place.port;
+    CoordinatorLocation location = location_of(request.key);
+    response.error_code = location.error;
+    response.error_message =
+        location.message ? *location.message : std::string(protocol::error_message(location.error));
+    response.node_id = location.node_id;
+    response.host = std::move(location.host);
+    response.port = location.port;
     return response;
   }
   response.coordinators.reserve(request.coordinator_keys.size());
   for (const std::string& key : request.coordinator_keys) {
-    CoordinatorPlace place = place_of(key);
+    CoordinatorLocation location = location_of(key);
     auto& coordinator = response.coordinators.emplace_back();
     coordinator.key = key;
-    coordinator.node_id = place.node_id;
-    coordinator.host = std::move(place.host);
-    coordinator.port = place.port;
-    coordinator.error_code = place.error;
+    coordinator.node_id = location.node_id;
+    coordinator.host = std::move(location.host);
+    coordinator.port = location.port;
+    coordinator.error_code = location.error;
     // In version 4 and later, Kafka leaves the message empty. We set it only if there is additional information.
-    coordinator.error_message = place.message.value_or("");
+    coordinator.error_message = location.message.value_or("");
   }
   return response;
 }

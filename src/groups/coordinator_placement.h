@@ -20,7 +20,7 @@ enum class CoordinatorKeyType : int8_t { group = 0, transaction = 1, share = 2 }
 [[nodiscard]] int32_t coordinator_partition(std::string_view id, int32_t partitions);
 
 // The FindCoordinator result for one key.
-struct CoordinatorPlace {
+struct CoordinatorLocation {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   int32_t node_id = -1;
   std::string host;
@@ -32,6 +32,6 @@ struct CoordinatorPlace {
 // share keys before version 6, get INVALID_REQUEST.
 [[nodiscard]] protocol::FindCoordinatorResponse find_coordinator(
     const protocol::FindCoordinatorRequest& request, int16_t version,
-    const std::function<CoordinatorPlace(CoordinatorKeyType, const std::string& key)>& locate);
+    const std::function<CoordinatorLocation(CoordinatorKeyType, const std::string& key)>& locate);
 
 }  // namespace moldau::groups

@@ -17,12 +17,12 @@ TEST(JavaText, matches_java_hash_code_and_length) {
 }
 
 // Hash and partition (of 50), as computed by Apache Kafka.
-struct Known {
+struct HashVector {
   std::string_view id;
   int32_t hash;
   int32_t partition;
 };
-constexpr Known known[] = {
+constexpr HashVector hash_vectors[] = {
     {"\305\275lu\305\245ou\304\215k\303\275 k\305\257\305\210", 217635678, 28},
     {"\346\227\245\346\234\254\350\252\236", 25921943, 43},
     {"\360\237\214\212\360\237\216\267", 1705755081, 31},
@@ -41,9 +41,9 @@ constexpr Known known[] = {
 };
 
 TEST(CoordinatorPartition, matches_kafka) {
-  for (const Known& one : known) {
-    EXPECT_EQ(java_hash(one.id), one.hash) << one.id;
-    EXPECT_EQ(coordinator_partition(one.id, 50), one.partition) << one.id;
+  for (const HashVector& expected : hash_vectors) {
+    EXPECT_EQ(java_hash(expected.id), expected.hash) << expected.id;
+    EXPECT_EQ(coordinator_partition(expected.id, 50), expected.partition) << expected.id;
   }
 }
 
@@ -55,14 +55,14 @@ TEST(CoordinatorPartition, uses_the_absolute_value_of_the_hash) {
   EXPECT_EQ(coordinator_partition("polygenelubricants", 50), 0);
 }
 
-CoordinatorPlace here(CoordinatorKeyType, const std::string&) {
+CoordinatorLocation locate_on_localhost(CoordinatorKeyType, const std::string&) {
   return {.node_id = 1, .host = "127.0.0.1", .port = 9092};
 }
 
 TEST(FindCoordinator, handles_a_single_key_up_to_version_3) {
   protocol::FindCoordinatorRequest request;
   request.key = "group";
-  const auto response = find_coordinator(request, 3, here);
+  const auto response = find_coordinator(request, 3, locate_on_localhost);
   EXPECT_EQ(response.error_code, ErrorCode::none);
   EXPECT_EQ(response.error_message, "NONE");
   EXPECT_EQ(response.node_id, 1);
@@ -73,7 +73,7 @@ TEST(FindCoordinator, handles_a_single_key_up_to_version_3) {
 TEST(FindCoordinator, handles_batched_keys_since_version_4) {
   protocol::FindCoordinatorRequest request;
   request.coordinator_keys = {"group", ""};
-  const auto response = find_coordinator(request, 4, here);
+  const auto response = find_coordinator(request, 4, locate_on_localhost);
   ASSERT_EQ(response.coordinators.size(), 2u);
   EXPECT_EQ(response.coordinators[0].key, "group");
   EXPECT_EQ(response.coordinators[0].error_message, "");
@@ -84,11 +84,11 @@ TEST(FindCoordinator, rejects_unknown_key_types_and_share_keys_in_old_versions) 
   protocol::FindCoordinatorRequest request;
   request.coordinator_keys = {"g:AAAAAAAAAAAAAAAAAAAAAA:0"};
   request.key_type = 2;
-  EXPECT_EQ(find_coordinator(request, 5, here).coordinators[0].error_code, ErrorCode::invalid_request);
-  EXPECT_EQ(find_coordinator(request, 6, here).coordinators[0].error_code, ErrorCode::none);
+  EXPECT_EQ(find_coordinator(request, 5, locate_on_localhost).coordinators[0].error_code, ErrorCode::invalid_request);
+  EXPECT_EQ(find_coordinator(request, 6, locate_on_localhost).coordinators[0].error_code, ErrorCode::none);
   request.key_type = 3;
-  EXPECT_EQ(find_coordinator(request, 6, here).coordinators[0].error_code, ErrorCode::invalid_request);
-  EXPECT_EQ(find_coordinator(request, 6, here).coordinators[0].node_id, -1);
+  EXPECT_EQ(find_coordinator(request, 6, locate_on_localhost).coordinators[0].error_code, ErrorCode::invalid_request);
+  EXPECT_EQ(find_coordinator(request, 6, locate_on_localhost).coordinators[0].node_id, -1);
 }
 
 }  // namespace

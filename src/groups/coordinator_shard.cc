@@ -23,28 +23,46 @@ void dispatch(Turn& turn, const Call& call, const Request& request) {
   struct {
     Turn& turn;
     const Call& call;
-    void operator()(const protocol::JoinGroupRequest& one) const { join_group(turn, call, one); }
-    void operator()(const protocol::SyncGroupRequest& one) const { sync_group(turn, call, one); }
-    void operator()(const protocol::HeartbeatRequest& one) const { heartbeat(turn, call, one); }
-    void operator()(const protocol::LeaveGroupRequest& one) const { leave_group(turn, call, one); }
-    void operator()(const protocol::DescribeGroupsRequest& one) const { describe_groups(turn, call, one); }
-    void operator()(const GroupPage& one) const { list_groups(turn, call, one); }
-    void operator()(const protocol::DeleteGroupsRequest& one) const { delete_groups(turn, call, one); }
-    void operator()(const protocol::OffsetCommitRequest& one) const { offset_commit(turn, call, one); }
-    void operator()(const OffsetFetchGroup& one) const { offset_fetch(turn, call, one); }
-    void operator()(const protocol::OffsetDeleteRequest& one) const { offset_delete(turn, call, one); }
-    void operator()(const TransactionalCommit& one) const { txn_offset_commit(turn, call, one); }
-    void operator()(const protocol::TransactionMarker& one) const { end_transaction(turn, call, one); }
-    void operator()(const ConsumerHeartbeat& one) const { consumer_heartbeat(turn, call, one); }
-    void operator()(const protocol::ConsumerGroupDescribeRequest& one) const {
-      describe_consumer_groups(turn, call, one);
+    void operator()(const protocol::JoinGroupRequest& typed_request) const { join_group(turn, call, typed_request); }
+    void operator()(const protocol::SyncGroupRequest& typed_request) const { sync_group(turn, call, typed_request); }
+    void operator()(const protocol::HeartbeatRequest& typed_request) const { heartbeat(turn, call, typed_request); }
+    void operator()(const protocol::LeaveGroupRequest& typed_request) const { leave_group(turn, call, typed_request); }
+    void operator()(const protocol::DescribeGroupsRequest& typed_request) const {
+      describe_groups(turn, call, typed_request);
     }
-    void operator()(const protocol::ShareGroupHeartbeatRequest& one) const { share_heartbeat(turn, call, one); }
-    void operator()(const protocol::ShareGroupDescribeRequest& one) const { describe_share_groups(turn, call, one); }
-    void operator()(const SharedTopicsRequest& one) const { shared_topics(turn, call, one); }
-    void operator()(const protocol::StreamsGroupHeartbeatRequest& one) const { streams_heartbeat(turn, call, one); }
-    void operator()(const protocol::StreamsGroupDescribeRequest& one) const {
-      describe_streams_groups(turn, call, one);
+    void operator()(const GroupPage& typed_request) const { list_groups(turn, call, typed_request); }
+    void operator()(const protocol::DeleteGroupsRequest& typed_request) const {
+      delete_groups(turn, call, typed_request);
+    }
+    void operator()(const protocol::OffsetCommitRequest& typed_request) const {
+      offset_commit(turn, call, typed_request);
+    }
+    void operator()(const OffsetFetchGroup& typed_request) const { offset_fetch(turn, call, typed_request); }
+    void operator()(const protocol::OffsetDeleteRequest& typed_request) const {
+      offset_delete(turn, call, typed_request);
+    }
+    void operator()(const TransactionalCommit& typed_request) const { txn_offset_commit(turn, call, typed_request); }
+    void operator()(const protocol::TransactionMarker& typed_request) const {
+      end_transaction(turn, call, typed_request);
+    }
+    void operator()(const ConsumerHeartbeat& typed_request) const { consumer_heartbeat(turn, call, typed_request); }
+    void operator()(const protocol::ConsumerGroupDescribeRequest& typed_request) const {
+      describe_consumer_groups(turn, call, typed_request);
+    }
+    void operator()(const protocol::ShareGroupHeartbeatRequest& typed_request) const {
+      share_heartbeat(turn, call, typed_request);
+    }
+    void operator()(const protocol::ShareGroupDescribeRequest& typed_request) const {
+      describe_share_groups(turn, call, typed_request);
+    }
+    void operator()(const ShareGroupTopicsRequest& typed_request) const {
+      share_group_topics(turn, call, typed_request);
+    }
+    void operator()(const protocol::StreamsGroupHeartbeatRequest& typed_request) const {
+      streams_heartbeat(turn, call, typed_request);
+    }
+    void operator()(const protocol::StreamsGroupDescribeRequest& typed_request) const {
+      describe_streams_groups(turn, call, typed_request);
     }
   } handler{turn, call};
   std::visit(handler, request);
@@ -56,37 +74,37 @@ void on_deadline(Turn& turn, const DeadlineKey& key) {
       if (const Group* group = find_group(turn.shard, key.group);
           group != nullptr && type_of(*group) == GroupType::share)
         return share_session_expired(turn, key.group, key.member);
-      if (find_streams(turn.shard, key.group) != nullptr) return streams_deadline_passed(turn, key);
-      if (find_consumer(turn.shard, key.group) != nullptr) return consumer_deadline_passed(turn, key);
+      if (find_streams(turn.shard, key.group) != nullptr) return on_streams_timeout(turn, key);
+      if (find_consumer(turn.shard, key.group) != nullptr) return on_consumer_timeout(turn, key);
       return session_expired(turn, key.group, key.member);
     case DeadlineKind::revocation:
-      if (find_streams(turn.shard, key.group) != nullptr) return streams_deadline_passed(turn, key);
-      return consumer_deadline_passed(turn, key);
+      if (find_streams(turn.shard, key.group) != nullptr) return on_streams_timeout(turn, key);
+      return on_consumer_timeout(turn, key);
     case DeadlineKind::rejoin:
     case DeadlineKind::resync:
-      return consumer_deadline_passed(turn, key);
+      return on_consumer_timeout(turn, key);
     case DeadlineKind::join:
-      return join_deadline_passed(turn, key.group);
+      return on_join_timeout(turn, key.group);
     case DeadlineKind::sync:
-      return sync_deadline_passed(turn, key.group);
+      return on_sync_timeout(turn, key.group);
     case DeadlineKind::expire_offsets:
       return expire_offsets(turn);
   }
 }
 
-void refuse_everybody(Turn& turn, ErrorCode error) {
+void fail_pending_requests(Turn& turn, ErrorCode error) {
   ShardState& shard = turn.shard;
   for (auto& [id, group] : shard.groups) {
     ClassicGroup* classic = as_classic(group.get());
     if (classic == nullptr) continue;
     for (auto& [member_id, member] : classic->members) {
-      answer_join(turn, {id, *classic}, member, join_error(member_id, error));
-      answer_sync(turn, member, {.error_code = error});
+      complete_parked_join(turn, {id, *classic}, member, join_error(member_id, error));
+      complete_parked_sync(turn, member, {.error_code = error});
     }
   }
-  for (InFlight& in_flight : shard.in_flight) {
-    for (WaitingReply& waiting : in_flight.replies) {
-      reply(turn, waiting.reply.token, refuse(std::move(waiting.reply.response), waiting.version, error));
+  for (InFlightAppend& in_flight : shard.in_flight) {
+    for (DeferredReply& waiting : in_flight.replies) {
+      reply(turn, waiting.reply.token, make_error_response(std::move(waiting.reply.response), waiting.version, error));
     }
   }
   interrupt_cleanup(turn, error);
@@ -108,7 +126,7 @@ CoordinatorShard::CoordinatorShard(CoordinatorShard&&) noexcept = default;
 CoordinatorShard& CoordinatorShard::operator=(CoordinatorShard&&) noexcept = default;
 
 // During loading, the only possible in-flight append is the one created by begin_uncommitted().
-static InFlight* uncommitted(ShardState& shard) {
+static InFlightAppend* uncommitted(ShardState& shard) {
   MOLDAU_ASSERT_MSG(shard.phase == Phase::loading, "while running, a shard applies its own records in step()");
   return shard.in_flight.empty() ? nullptr : &shard.in_flight.back();
 }
@@ -123,8 +141,8 @@ void CoordinatorShard::replay_transaction_marker(int64_t producer_id, bool commi
 
 AppendId CoordinatorShard::begin_uncommitted() {
   MOLDAU_ASSERT(uncommitted(*state_) == nullptr);
-  state_->unconfirmed = begin_append(*state_).id;
-  return state_->unconfirmed;
+  state_->uncommitted_tail = begin_append(*state_).id;
+  return state_->uncommitted_tail;
 }
 
 Output CoordinatorShard::finish_loading(int64_t now_ms) {
@@ -135,10 +153,10 @@ Output CoordinatorShard::finish_loading(int64_t now_ms) {
     restart_sessions(turn, *group);
     ClassicGroup* classic = as_classic(group.get());
     if (classic == nullptr) continue;
-    const ClassicRef at{id, *classic};
+    const ClassicRef ref{id, *classic};
     if (static_cast<int64_t>(classic->members.size()) > state_->config.max_group_size) {
       log_info("group {}: loaded with more members than group.max.size allows, rebalancing", id);
-      prepare_rebalance(turn, at);
+      prepare_rebalance(turn, ref);
     }
   }
   schedule_expiry(turn);
@@ -147,7 +165,7 @@ Output CoordinatorShard::finish_loading(int64_t now_ms) {
 
 Output CoordinatorShard::unload() {
   Turn turn{*state_, 0};
-  refuse_everybody(turn, ErrorCode::not_coordinator);
+  fail_pending_requests(turn, ErrorCode::not_coordinator);
   state_->phase = Phase::unloaded;
   state_->groups.clear();
   state_->offsets = {};
@@ -160,10 +178,10 @@ Output CoordinatorShard::step(const Call& call, const Request& request, int64_t 
   Turn turn{*state_, now_ms, call.memory_alarm};
   if (state_->phase == Phase::running && state_->in_flight.empty()) continue_cleanup(turn);  // after a failed append
   if (state_->phase == Phase::unloaded)
-    reply(turn, call.token, refuse(request, call.version, ErrorCode::not_coordinator));
-  else if (state_->phase == Phase::loading || is_stopped_by_alarm(*state_, call, request) ||
-           meets_cleanup(*state_, request))
-    reply(turn, call.token, refuse(request, call.version, ErrorCode::coordinator_load_in_progress));
+    reply(turn, call.token, make_error_response(request, call.version, ErrorCode::not_coordinator));
+  else if (state_->phase == Phase::loading || is_blocked_by_alarm(*state_, call, request) ||
+           conflicts_with_cleanup(*state_, request))
+    reply(turn, call.token, make_error_response(request, call.version, ErrorCode::coordinator_load_in_progress));
   else
     dispatch(turn, call, request);
   return std::move(turn.output);
@@ -171,7 +189,7 @@ Output CoordinatorShard::step(const Call& call, const Request& request, int64_t 
 
 Output CoordinatorShard::on_committed(AppendId id, int64_t now_ms) {
   Turn turn{*state_, now_ms};
-  settle_append(turn, id);
+  commit_append(turn, id);
   return std::move(turn.output);
 }
 
@@ -190,7 +208,7 @@ Output CoordinatorShard::on_commit_timed_out(AppendId id, int64_t now_ms) {
 
 Output CoordinatorShard::on_initialized(const std::string& group, const Partitions& partitions, int64_t now_ms) {
   Turn turn{*state_, now_ms};
-  if (state_->phase == Phase::running) note_initialized(turn, group, partitions);
+  if (state_->phase == Phase::running) on_share_state_initialized(turn, group, partitions);
   return std::move(turn.output);
 }
 
@@ -208,7 +226,7 @@ Output CoordinatorShard::tick(int64_t now_ms) {
   return std::move(turn.output);
 }
 
-static size_t members_of(Group& group) {
+static size_t member_count(Group& group) {
   if (const auto* streams = std::get_if<StreamsGroup>(&group.kind)) return streams->members.size();
   if (const auto* share = std::get_if<ShareGroup>(&group.kind)) return share->members.size();
   if (const ClassicGroup* classic = as_classic(&group)) return classic->members.size();
@@ -220,7 +238,7 @@ GroupStats CoordinatorShard::stats() const {
   GroupStats stats;
   for (const auto& [id, group] : state_->groups) {
     ++stats.groups[{type_name(type_of(*group)), state_name(*group)}];
-    stats.members += members_of(*group);
+    stats.members += member_count(*group);
   }
   stats.offsets = state_->offsets.size();
   stats.rebalances = state_->rebalances;
@@ -231,16 +249,16 @@ GroupStats CoordinatorShard::stats() const {
 }
 
 void CoordinatorShard::for_each_group(const std::function<void(const std::string&, size_t)>& visit) const {
-  for (const auto& [id, group] : state_->groups) visit(id, members_of(*group));
+  for (const auto& [id, group] : state_->groups) visit(id, member_count(*group));
 }
 
 void CoordinatorShard::for_each_offset(
     const std::function<void(const std::string&, const std::string&, int32_t, const CommittedOffset&)>& visit) const {
   for (const auto& [group, topics] : state_->offsets.all()) {
     for (const auto& [topic, partitions] : topics) {
-      const OffsetsOfTopic own(*state_, topic);
+      const TopicOffsetFilter filter(*state_, topic);
       for (const auto& [partition, entry] : partitions) {
-        if (const auto& offset = entry.committed(); offset && own.includes(*offset))
+        if (const auto& offset = entry.committed(); offset && filter.includes(*offset))
           visit(group, topic, partition, *offset);
       }
     }

@@ -132,24 +132,24 @@ struct RegexToMatch {
 };
 
 // The partitions of one topic for which a share group's state has been initialized.
-struct SharedTopic {
+struct ShareGroupTopic {
   std::string name;
   std::vector<int32_t> partitions;  // sorted
-  friend bool operator==(const SharedTopic&, const SharedTopic&) = default;
+  friend bool operator==(const ShareGroupTopic&, const ShareGroupTopic&) = default;
 };
-using SharedTopicMap = PersistentMap<Uuid, SharedTopic>;
+using ShareGroupTopicMap = PersistentMap<Uuid, ShareGroupTopic>;
 
 // Optionally adds to or removes from a share group's initialized partitions (those with state in the share
 // coordinator), and returns the resulting set. Changes are rejected with NON_EMPTY_GROUP while the group has members.
 // Additions create the group if it does not exist.
-struct SharedTopicsRequest {
+struct ShareGroupTopicsRequest {
   std::string group;
-  std::map<Uuid, SharedTopic> add;
+  std::map<Uuid, ShareGroupTopic> add;
   std::vector<Uuid> remove;
 };
-struct SharedTopics {
+struct ShareGroupTopicsResponse {
   ErrorCode error_code = ErrorCode::none;  // GROUP_ID_NOT_FOUND if it is not a share group
-  SharedTopicMap topics;
+  ShareGroupTopicMap topics;
 };
 
 // The broker passes on only valid requests and handles the rest itself: DescribeGroups and DeleteGroups contain only
@@ -160,25 +160,26 @@ using Request =
                  protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, GroupPage, protocol::DeleteGroupsRequest,
                  protocol::OffsetCommitRequest, OffsetFetchGroup, protocol::OffsetDeleteRequest, TransactionalCommit,
                  protocol::TransactionMarker, ConsumerHeartbeat, protocol::ConsumerGroupDescribeRequest,
-                 protocol::ShareGroupHeartbeatRequest, protocol::ShareGroupDescribeRequest, SharedTopicsRequest,
+                 protocol::ShareGroupHeartbeatRequest, protocol::ShareGroupDescribeRequest, ShareGroupTopicsRequest,
                  protocol::StreamsGroupHeartbeatRequest, protocol::StreamsGroupDescribeRequest>;
 struct MarkerWritten {
   ErrorCode error_code = ErrorCode::none;
 };
 // A heartbeat response and the streams application's missing internal topics, which the broker creates.
-struct StreamsHeartbeatAnswer {
+struct StreamsHeartbeatResult {
   protocol::StreamsGroupHeartbeatResponse response;
   std::vector<protocol::CreateTopicsRequest::CreatableTopic> missing_topics;
 };
 // In the same order as Request.
-using Response = std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
-                              protocol::LeaveGroupResponse, protocol::DescribeGroupsResponse,
-                              protocol::ListGroupsResponse, protocol::DeleteGroupsResponse,
-                              protocol::OffsetCommitResponse, protocol::OffsetFetchResponse::OffsetFetchResponseGroup,
-                              protocol::OffsetDeleteResponse, protocol::TxnOffsetCommitResponse, MarkerWritten,
-                              protocol::ConsumerGroupHeartbeatResponse, protocol::ConsumerGroupDescribeResponse,
-                              protocol::ShareGroupHeartbeatResponse, protocol::ShareGroupDescribeResponse, SharedTopics,
-                              StreamsHeartbeatAnswer, protocol::StreamsGroupDescribeResponse, RegexToMatch>;
+using Response =
+    std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
+                 protocol::LeaveGroupResponse, protocol::DescribeGroupsResponse, protocol::ListGroupsResponse,
+                 protocol::DeleteGroupsResponse, protocol::OffsetCommitResponse,
+                 protocol::OffsetFetchResponse::OffsetFetchResponseGroup, protocol::OffsetDeleteResponse,
+                 protocol::TxnOffsetCommitResponse, MarkerWritten, protocol::ConsumerGroupHeartbeatResponse,
+                 protocol::ConsumerGroupDescribeResponse, protocol::ShareGroupHeartbeatResponse,
+                 protocol::ShareGroupDescribeResponse, ShareGroupTopicsResponse, StreamsHeartbeatResult,
+                 protocol::StreamsGroupDescribeResponse, RegexToMatch>;
 
 struct Reply {
   ReplyToken token = 0;

@@ -42,10 +42,10 @@ class Deadlines {
   [[nodiscard]] std::optional<DeadlineKey> pop_due(int64_t now_ms);
 
  private:
-  using Place = std::pair<int64_t, uint64_t>;  // deadline, sequence number
-  std::map<Place, DeadlineKey> by_time_;
-  std::map<DeadlineKey, Place> places_;
-  uint64_t next_order_ = 0;
+  using Position = std::pair<int64_t, uint64_t>;  // deadline, sequence number
+  std::map<Position, DeadlineKey> by_time_;
+  std::map<DeadlineKey, Position> by_key_;
+  uint64_t next_sequence_ = 0;
 };
 
 [[nodiscard]] inline DeadlineKey revocation_key(const std::string& group_id, const std::string& member_id) {

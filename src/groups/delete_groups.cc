@@ -11,31 +11,30 @@
 namespace moldau::groups {
 namespace {
 
-ErrorCode may_delete(const Group* group) {
+ErrorCode validate_deletion(const Group* group) {
   if (group == nullptr) return ErrorCode::group_id_not_found;
   return is_empty(*group) ? ErrorCode::none : ErrorCode::non_empty_group;
 }
 
 // Returns false if the tombstone limit was reached first.
 bool add_offsets(const OffsetStore& offsets, const std::string& group_id, Tombstones& tombstones) {
-  if (const TopicOffsets* topics = offsets.of_group(group_id))
+  if (const TopicOffsets* topics = offsets.group_offsets(group_id))
     for (const auto& [topic, partitions] : *topics)
       for (const auto& [partition, entry] : partitions)
         if (entry.latest && !tombstones.add(OffsetKey{group_id, topic, partition})) return false;
-  return std::ranges::all_of(offsets.pending_of_group(group_id),
-                             [&](const OffsetKey& key) { return tombstones.add(key); });
+  return std::ranges::all_of(offsets.pending_keys(group_id), [&](const OffsetKey& key) { return tombstones.add(key); });
 }
 
 // Returns false if the deletion is incomplete and must resume later.
 bool delete_one_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   if (tombstones.is_full()) return false;
   if (!add_offsets(turn.shard.offsets, group.id, tombstones)) {
-    turn.shard.cleanup.half_deleted_group = group.id;
+    turn.shard.cleanup.partially_deleted_group = group.id;
     return false;
   }
   if (const auto* share = std::get_if<ShareGroup>(&group.kind); share != nullptr && !share->initialized.empty()) {
-    DeleteShareState& erased = turn.output.erase.emplace_back(group.id, Partitions{});
-    for (const auto& [topic_id, topic] : share->initialized) erased.partitions.emplace(topic_id, topic.partitions);
+    DeleteShareState& deletion = turn.output.erase.emplace_back(group.id, Partitions{});
+    for (const auto& [topic_id, topic] : share->initialized) deletion.partitions.emplace(topic_id, topic.partitions);
   }
   tombstones.add(group);
   log_info("group {}: deleted by a DeleteGroups request", group.id);
@@ -50,13 +49,13 @@ void continue_deleting_groups(Turn& turn, Tombstones& tombstones) {
     for (; done < response.results.size(); ++done) {
       auto& result = response.results[done];
       const Group* const group = find_group(turn.shard, result.group_id);
-      result.error_code = may_delete(group);
+      result.error_code = validate_deletion(group);
       if (result.error_code == ErrorCode::none && !delete_one_group(turn, *group, tombstones))
         return tombstones.flush();
-      cleanup.half_deleted_group.reset();
+      cleanup.partially_deleted_group.reset();
     }
     tombstones.flush();
-    reply_when_settled(turn, call, std::move(response));
+    reply_after_commit(turn, call, std::move(response));
   }
 }
 

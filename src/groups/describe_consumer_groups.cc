@@ -15,21 +15,22 @@ constexpr int8_t classic_member = 0;
 constexpr int8_t consumer_member = 1;
 
 // Partitions of deleted topics are omitted, because their topic name is unknown.
-ConsumerGroupDescribeResponse::Assignment named(const Partitions& partitions, const metadata::MetadataImage& image) {
+ConsumerGroupDescribeResponse::Assignment with_topic_names(const Partitions& partitions,
+                                                           const metadata::MetadataImage& image) {
   ConsumerGroupDescribeResponse::Assignment assignment;
   for (const auto& [topic_id, assigned] : partitions) {
     const metadata::Topic* topic = image.find_topic(topic_id);
     if (topic == nullptr) continue;
-    auto& listed = assignment.topic_partitions.emplace_back();
-    listed.topic_id = topic_id;
-    listed.topic_name = topic->name;
-    listed.partitions = assigned;
+    auto& entry = assignment.topic_partitions.emplace_back();
+    entry.topic_id = topic_id;
+    entry.topic_name = topic->name;
+    entry.partitions = assigned;
   }
   return assignment;
 }
 
 // The member's assigned partitions and those pending revocation.
-Partitions held(const ConsumerMember& member) {
+Partitions assigned_or_revoking(const ConsumerMember& member) {
   PartitionEpochs all = member.assigned;
   for (const auto& [topic_id, epochs] : member.revoking) all[topic_id].insert(epochs.begin(), epochs.end());
   return without_epochs(all);
@@ -39,39 +40,39 @@ DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& grou
                                 protocol::ResponseBudget* budget) {
   protocol::ResponseBudget::Part part(budget);
   const metadata::MetadataImage& image = shard.topics.image();
-  DescribedConsumerGroup described;
-  described.group_id = id;
-  described.group_state = state_name(group);
-  described.group_epoch = group.epoch;
-  described.assignment_epoch = group.target_epoch;
-  described.assignor_name = group.preferred_assignor().value_or(shard.config.consumer.assignors.front());
-  part.add(described);
+  DescribedConsumerGroup description;
+  description.group_id = id;
+  description.group_state = state_name(group);
+  description.group_epoch = group.epoch;
+  description.assignment_epoch = group.target_epoch;
+  description.assignor_name = group.preferred_assignor().value_or(shard.config.consumer.assignors.front());
+  part.add(description);
   for (const auto& [member_id, member] : group.members()) {
     if (part.is_full()) break;
-    auto& one = described.members.emplace_back();
-    one.member_id = member_id;
-    one.instance_id = member->instance_id;
-    one.rack_id = member->rack_id;
-    one.member_epoch = member->epoch;
-    one.client_id = member->client_id;
-    one.client_host = member->client_host;
-    one.subscribed_topic_names = member->subscription->topics;
-    one.subscribed_topic_regex = member->subscription->regex;
-    one.assignment = named(held(*member), image);
-    one.target_assignment = named(*group.target_of(member_id), image);
-    one.member_type = member->classic ? classic_member : consumer_member;
-    part.add(one);
+    auto& entry = description.members.emplace_back();
+    entry.member_id = member_id;
+    entry.instance_id = member->instance_id;
+    entry.rack_id = member->rack_id;
+    entry.member_epoch = member->epoch;
+    entry.client_id = member->client_id;
+    entry.client_host = member->client_host;
+    entry.subscribed_topic_names = member->subscription->topics;
+    entry.subscribed_topic_regex = member->subscription->regex;
+    entry.assignment = with_topic_names(assigned_or_revoking(*member), image);
+    entry.target_assignment = with_topic_names(*group.target_of(member_id), image);
+    entry.member_type = member->classic ? classic_member : consumer_member;
+    part.add(entry);
   }
-  return part.finish(std::move(described));
+  return part.finish(std::move(description));
 }
 
 DescribedConsumerGroup missing_consumer_group(const std::string& id, bool exists) {
-  DescribedConsumerGroup described;
-  described.group_id = id;
-  described.error_code = ErrorCode::group_id_not_found;
-  described.error_message =
+  DescribedConsumerGroup description;
+  description.group_id = id;
+  description.error_code = ErrorCode::group_id_not_found;
+  description.error_message =
       exists ? fmt::format("Group {} is not a consumer group.", id) : fmt::format("Group {} not found.", id);
-  return described;
+  return description;
 }
 
 }  // namespace
@@ -87,7 +88,7 @@ void describe_consumer_groups(Turn& turn, const Call& call, const protocol::Cons
                                                   : describe(id, *consumer, turn.shard, call.budget));
   }
   // The description may reflect uncommitted records, so respond only after they are committed.
-  reply_when_settled(turn, call, std::move(response));
+  reply_after_commit(turn, call, std::move(response));
 }
 
 }  // namespace moldau::groups

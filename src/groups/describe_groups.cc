@@ -12,39 +12,39 @@ using protocol::DescribeGroupsResponse;
 DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const ClassicGroup& group,
                                                 protocol::ResponseBudget* budget) {
   protocol::ResponseBudget::Part part(budget);
-  DescribeGroupsResponse::DescribedGroup described;
-  described.group_id = id;
-  described.group_state = state_name(group.state);
-  described.protocol_type = group.protocol_type.value_or("");
+  DescribeGroupsResponse::DescribedGroup description;
+  description.group_id = id;
+  description.group_state = state_name(group.state);
+  description.protocol_type = group.protocol_type.value_or("");
   // The protocol, and with it each member's metadata, is final only in a stable group.
   const bool is_stable = group.state == ClassicState::stable;
-  if (is_stable) described.protocol_data = group.protocol_name.value_or("");
-  part.add(described);
+  if (is_stable) description.protocol_data = group.protocol_name.value_or("");
+  part.add(description);
   for (const auto& [member_id, member] : group.members) {
     if (part.is_full()) break;
-    auto& one = described.members.emplace_back();
-    one.member_id = member_id;
-    one.group_instance_id = member.instance_id;
-    one.client_id = member.client_id;
-    one.client_host = member.client_host;
-    one.member_assignment = member.assignment;
-    const Bytes* metadata = is_stable ? member.metadata(described.protocol_data) : nullptr;
-    if (metadata != nullptr) one.member_metadata = *metadata;
-    part.add(one);
+    auto& entry = description.members.emplace_back();
+    entry.member_id = member_id;
+    entry.group_instance_id = member.instance_id;
+    entry.client_id = member.client_id;
+    entry.client_host = member.client_host;
+    entry.member_assignment = member.assignment;
+    const Bytes* metadata = is_stable ? member.metadata(description.protocol_data) : nullptr;
+    if (metadata != nullptr) entry.member_metadata = *metadata;
+    part.add(entry);
   }
-  return part.finish(std::move(described));
+  return part.finish(std::move(description));
 }
 
 DescribeGroupsResponse::DescribedGroup not_found(const std::string& id, bool exists, int16_t version) {
-  DescribeGroupsResponse::DescribedGroup described;
-  described.group_id = id;
-  described.group_state = state_name(ClassicState::dead);
+  DescribeGroupsResponse::DescribedGroup description;
+  description.group_id = id;
+  description.group_state = state_name(ClassicState::dead);
   if (version >= 6) {
-    described.error_code = ErrorCode::group_id_not_found;
-    described.error_message =
+    description.error_code = ErrorCode::group_id_not_found;
+    description.error_message =
         exists ? fmt::format("Group {} is not a classic group.", id) : fmt::format("Group {} not found.", id);
   }
-  return described;
+  return description;
 }
 
 }  // namespace

@@ -21,33 +21,33 @@ const ShareGroup* find_share(Turn& turn, const std::string& id) {
 DescribedShareGroup describe(const std::string& id, const ShareGroup& group, const metadata::MetadataImage& image,
                              protocol::ResponseBudget* budget) {
   protocol::ResponseBudget::Part part(budget);
-  DescribedShareGroup described;
-  described.group_id = id;
-  described.group_state = state_name(group);
-  described.group_epoch = group.epoch;
-  described.assignment_epoch = group.target_epoch;
-  described.assignor_name = "simple";
-  part.add(described);
+  DescribedShareGroup description;
+  description.group_id = id;
+  description.group_state = state_name(group);
+  description.group_epoch = group.epoch;
+  description.assignment_epoch = group.target_epoch;
+  description.assignor_name = "simple";
+  part.add(description);
   for (const auto& [member_id, member] : group.members) {
     if (part.is_full()) break;
-    auto& one = described.members.emplace_back();
-    one.member_id = member_id;
-    one.rack_id = member->rack_id;
-    one.member_epoch = member->epoch;
-    one.client_id = member->client_id;
-    one.client_host = member->client_host;
-    one.subscribed_topic_names = member->topics;
+    auto& entry = description.members.emplace_back();
+    entry.member_id = member_id;
+    entry.rack_id = member->rack_id;
+    entry.member_epoch = member->epoch;
+    entry.client_id = member->client_id;
+    entry.client_host = member->client_host;
+    entry.subscribed_topic_names = member->topics;
     for (const auto& [topic_id, partitions] : *member->assigned) {
       const metadata::Topic* topic = image.find_topic(topic_id);
       if (topic == nullptr) continue;  // deleted topic
-      auto& assigned = one.assignment.topic_partitions.emplace_back();
+      auto& assigned = entry.assignment.topic_partitions.emplace_back();
       assigned.topic_id = topic_id;
       assigned.topic_name = topic->name;
       assigned.partitions = partitions;
     }
-    part.add(one);
+    part.add(entry);
   }
-  return part.finish(std::move(described));
+  return part.finish(std::move(description));
 }
 
 }  // namespace
@@ -67,34 +67,34 @@ void describe_share_groups(Turn& turn, const Call& call, const protocol::ShareGr
     missing.error_message = other != nullptr && is_visible(*other) ? fmt::format("Group {} is not a share group.", id)
                                                                    : fmt::format("Group {} not found.", id);
   }
-  reply_when_settled(turn, call, std::move(response));
+  reply_after_commit(turn, call, std::move(response));
 }
 
-void shared_topics(Turn& turn, const Call& call, const SharedTopicsRequest& request) {
+void share_group_topics(Turn& turn, const Call& call, const ShareGroupTopicsRequest& request) {
   const Group* group = find_group(turn.shard, request.group);
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
-  const bool changes = !request.add.empty() || !request.remove.empty();
-  const bool creates = group == nullptr && !request.add.empty();
-  if (share == nullptr && !creates)
-    return reply(turn, call.token, SharedTopics{.error_code = ErrorCode::group_id_not_found, .topics = {}});
+  const bool has_changes = !request.add.empty() || !request.remove.empty();
+  const bool creates_group = group == nullptr && !request.add.empty();
+  if (share == nullptr && !creates_group)
+    return reply(turn, call.token, ShareGroupTopicsResponse{.error_code = ErrorCode::group_id_not_found, .topics = {}});
   const ShareGroup before = share == nullptr ? ShareGroup{} : *share;
-  if (changes && !before.members.empty())
-    return reply(turn, call.token, SharedTopics{.error_code = ErrorCode::non_empty_group, .topics = {}});
-  if (!changes) return reply_when_settled(turn, call, SharedTopics{.topics = before.initialized});
-  SharedTopicMap topics = before.initialized;
+  if (has_changes && !before.members.empty())
+    return reply(turn, call.token, ShareGroupTopicsResponse{.error_code = ErrorCode::non_empty_group, .topics = {}});
+  if (!has_changes) return reply_after_commit(turn, call, ShareGroupTopicsResponse{.topics = before.initialized});
+  ShareGroupTopicMap topics = before.initialized;
   for (const Uuid& id : request.remove) topics.erase(id);
   for (const auto& [id, added] : request.add) {
-    const SharedTopic* known = topics.find(id);
-    SharedTopic next{added.name, {}};
-    std::ranges::set_union(known == nullptr ? std::vector<int32_t>{} : known->partitions, added.partitions,
+    const ShareGroupTopic* existing = topics.find(id);
+    ShareGroupTopic next{added.name, {}};
+    std::ranges::set_union(existing == nullptr ? std::vector<int32_t>{} : existing->partitions, added.partitions,
                            std::back_inserter(next.partitions));
     topics.insert_or_assign(id, std::move(next));
   }
   ShareGroupChange change(request.group, before);
-  if (creates) change.write_epoch(1, 0);
+  if (creates_group) change.write_epoch(1, 0);
   change.write_initialized(topics);
-  InFlight& in_flight = append_group(turn, request.group, change.take_records(), change.group());
-  in_flight.replies.push_back({{call.token, SharedTopics{.topics = std::move(topics)}}, call.version});
+  InFlightAppend& in_flight = append_group(turn, request.group, change.take_records(), change.group());
+  in_flight.replies.push_back({{call.token, ShareGroupTopicsResponse{.topics = std::move(topics)}}, call.version});
 }
 
 }  // namespace moldau::groups

@@ -94,14 +94,14 @@ std::string lines_of(const std::string& id, const StreamsGroup& group) {
                          member->process_id, member->epoch, static_cast<int>(member->state), text(member->assigned),
                          text(member->revoking));
   for (const auto& [member_id, target] : group.target) {
-    HeldTasks tasks{{}, target->standby, target->warmup};
+    AssignedTasks tasks{{}, target->standby, target->warmup};
     for (const TaskId& task : target->active) tasks.active.emplace(task, 0);
     lines += fmt::format("group {} target {}{}\n", id, member_id, text(tasks));
   }
   if (group.topology != nullptr)
-    for (const auto& one : group.topology->subtopologies)
-      lines +=
-          fmt::format("group {} subtopology {} reads {}\n", id, one.subtopology_id, fmt::join(one.source_topics, ","));
+    for (const auto& entry : group.topology->subtopologies)
+      lines += fmt::format("group {} subtopology {} reads {}\n", id, entry.subtopology_id,
+                           fmt::join(entry.source_topics, ","));
   return lines;
 }
 

@@ -17,8 +17,8 @@ std::optional<int64_t> unused_since_ms(const Group& group, const std::string& to
   if (is_subscribed(classic, topic)) return std::nullopt;
   if (!classic.protocol_type) return offset.commit_timestamp_ms;
   if (classic.state == ClassicState::empty) return classic.state_timestamp_ms.value_or(offset.commit_timestamp_ms);
-  const bool knows_topics = uses_consumer_protocol(classic) && classic.subscribed_topics;
-  if (knows_topics && classic.state == ClassicState::stable) return offset.commit_timestamp_ms;
+  const bool has_known_subscriptions = uses_consumer_protocol(classic) && classic.subscribed_topics;
+  if (has_known_subscriptions && classic.state == ClassicState::stable) return offset.commit_timestamp_ms;
   return std::nullopt;
 }
 
@@ -31,13 +31,13 @@ bool is_expired(const Turn& turn, const Group& group, const OffsetKey& key, cons
   return unused_ms >= turn.shard.config.offsets_retention_ms;
 }
 
-bool may_vanish(const Group& group) { return type_of(group) != GroupType::share && is_empty(group); }
+bool is_group_expirable(const Group& group) { return type_of(group) != GroupType::share && is_empty(group); }
 
 // Returns false if the tombstone limit was reached.
 bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   bool all_expired = true;
   size_t expired = 0;
-  if (const TopicOffsets* topics = turn.shard.offsets.of_group(group.id)) {
+  if (const TopicOffsets* topics = turn.shard.offsets.group_offsets(group.id)) {
     for (const auto& [topic, partitions] : *topics) {
       for (const auto& [partition, entry] : partitions) {
         if (!entry.latest) continue;
@@ -53,24 +53,24 @@ bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   turn.shard.expired_offsets += expired;
   if (expired > 0) log_info("group {}: writing {} tombstones for expired offsets", group.id, expired);
   if (tombstones.is_full()) return false;
-  if (all_expired && may_vanish(group) && !turn.shard.offsets.has_pending(group.id)) tombstones.add(group);
+  if (all_expired && is_group_expirable(group) && !turn.shard.offsets.has_pending(group.id)) tombstones.add(group);
   return true;
 }
 
 // Returns false if the tombstone limit was reached first.
 bool add_offsets_of_deleted_topics(ShardState& shard, Tombstones& tombstones) {
   // Pending transactional offsets go first; otherwise a transaction could commit them to an already scanned group.
-  if (shard.cleanup.deleted_topics_from.empty())
+  if (shard.cleanup.deleted_topics_cursor.empty())
     for (const auto& [producer_id, offsets] : shard.offsets.pending())
       for (const auto& [key, offset] : offsets)
-        if (is_of_deleted_topic(shard, key.topic, offset) && !tombstones.add(key)) return false;
+        if (belongs_to_deleted_topic(shard, key.topic, offset) && !tombstones.add(key)) return false;
   const auto& groups = shard.offsets.all();
-  for (auto group = groups.lower_bound(shard.cleanup.deleted_topics_from); group != groups.end(); ++group) {
-    shard.cleanup.deleted_topics_from = group->first;
+  for (auto group = groups.lower_bound(shard.cleanup.deleted_topics_cursor); group != groups.end(); ++group) {
+    shard.cleanup.deleted_topics_cursor = group->first;
     for (const auto& [topic, partitions] : group->second) {
       if (!shard.cleanup.deleted_topics.contains(topic)) continue;
       for (const auto& [partition, entry] : partitions)
-        if (entry.latest && is_of_deleted_topic(shard, topic, *entry.latest) &&
+        if (entry.latest && belongs_to_deleted_topic(shard, topic, *entry.latest) &&
             !tombstones.add(OffsetKey{group->first, topic, partition}))
           return false;
     }
@@ -86,13 +86,13 @@ void schedule_expiry(Turn& turn) {
 }
 
 void expire_offsets(Turn& turn) {
-  if (!turn.shard.cleanup.expiry_from) turn.shard.cleanup.expiry_from.emplace();
+  if (!turn.shard.cleanup.expiry_cursor) turn.shard.cleanup.expiry_cursor.emplace();
   continue_cleanup(turn);
   schedule_expiry(turn);
 }
 
 void continue_expiry(Turn& turn, Tombstones& tombstones) {
-  std::optional<std::string>& from = turn.shard.cleanup.expiry_from;
+  std::optional<std::string>& from = turn.shard.cleanup.expiry_cursor;
   if (!from || tombstones.is_full()) return;
   const auto& groups = turn.shard.groups;
   auto next = groups.lower_bound(*from);
@@ -103,7 +103,7 @@ void continue_expiry(Turn& turn, Tombstones& tombstones) {
 
 void delete_topics(Turn& turn, std::span<const DeletedTopic> topics) {
   for (const DeletedTopic& topic : topics) turn.shard.cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
-  turn.shard.cleanup.deleted_topics_from.clear();
+  turn.shard.cleanup.deleted_topics_cursor.clear();
   continue_cleanup(turn);
 }
 

@@ -31,7 +31,7 @@ TEST(OffsetExpiry, empty_group_offsets_expire_by_state_timestamp) {
   TestWorld world(one_day());
   Member a{world};
   a.session_timeout_ms = 1'800'000;
-  settle(world, {&a});
+  stabilize(world, {&a});
   a.commit("t", 0, 1);
   for (int i = 0; i < 3 * 48; ++i) {  // for three days, heartbeats keep the offsets of subscribed topics
     world.advance(day_ms / 48 - 1'000);
@@ -50,7 +50,7 @@ TEST(OffsetExpiry, stable_group_expires_offsets_of_unsubscribed_topics) {
   TestWorld world(one_day());
   Member a{world};
   a.session_timeout_ms = 1'800'000;
-  settle(world, {&a});
+  stabilize(world, {&a});
   a.commit("t", 0, 1);
   a.commit("old", 0, 2);
   for (int i = 0; i < 60; ++i) {
@@ -66,7 +66,7 @@ TEST(OffsetExpiry, groups_of_another_protocol_type_keep_all_offsets) {
   Member worker{world};
   worker.protocol_type = "connect";
   worker.session_timeout_ms = 1'800'000;
-  settle(world, {&worker});
+  stabilize(world, {&worker});
   worker.commit("t", 0, 1);
   for (int i = 0; i < 60; ++i) {
     world.advance(day_ms / 48 - 1'000);
@@ -91,7 +91,7 @@ TEST(OffsetExpiry, an_expiry_time_set_by_the_client_takes_precedence) {
 TEST(OffsetExpiry, the_next_run_deletes_an_empty_group_without_offsets) {
   TestWorld world(one_day());
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   a.leave();
   world.advance(10 * minute_ms);
   EXPECT_EQ(world.shard().durable_state(), "");
@@ -107,7 +107,7 @@ TEST(TopicDeletion, removes_its_offsets_from_every_group) {
   newer.topics[0].topic_id = Uuid{2, 2};  // the id of a new topic with the same name
   world.send(newer, 10);
   const std::vector<DeletedTopic> deleted = {{"t", {1, 1}}};
-  world.take(world.shard().on_topics_deleted(deleted, world.now_ms));
+  world.handle_output(world.shard().on_topics_deleted(deleted, world.now_ms));
   for (int round = 0; round < 2; ++round) {
     EXPECT_EQ(committed(world, "g", "t", 0), -1);
     EXPECT_EQ(committed(world, "g", "u", 0), 2);

@@ -9,18 +9,18 @@ namespace {
 
 // Overload set for std::visit, with one function per group type.
 template <class... Functions>
-struct Cases : Functions... {
+struct Overloaded : Functions... {
   using Functions::operator()...;
 };
 
 }  // namespace
 
 GroupType type_of(const Group& group) {
-  return std::visit(
-      Cases{[](const ClassicGroup&) { return GroupType::classic; },
-            [](const ConsumerGroup&) { return GroupType::consumer; },
-            [](const ShareGroup&) { return GroupType::share; }, [](const StreamsGroup&) { return GroupType::streams; }},
-      group.kind);
+  return std::visit(Overloaded{[](const ClassicGroup&) { return GroupType::classic; },
+                               [](const ConsumerGroup&) { return GroupType::consumer; },
+                               [](const ShareGroup&) { return GroupType::share; },
+                               [](const StreamsGroup&) { return GroupType::streams; }},
+                    group.kind);
 }
 
 std::string_view type_name(GroupType type) {
@@ -38,26 +38,26 @@ std::string_view type_name(GroupType type) {
 }
 
 std::string_view state_name(const Group& group) {
-  return std::visit(Cases{[](const ClassicGroup& classic) { return state_name(classic.state); },
-                          [](const ConsumerGroup& consumer) { return state_name(consumer); },
-                          [](const ShareGroup& share) { return state_name(share); },
-                          [](const StreamsGroup& streams) { return state_name(streams); }},
+  return std::visit(Overloaded{[](const ClassicGroup& classic) { return state_name(classic.state); },
+                               [](const ConsumerGroup& consumer) { return state_name(consumer); },
+                               [](const ShareGroup& share) { return state_name(share); },
+                               [](const StreamsGroup& streams) { return state_name(streams); }},
                     group.kind);
 }
 
 bool is_empty(const Group& group) {
-  return std::visit(Cases{[](const ClassicGroup& classic) { return classic.state == ClassicState::empty; },
-                          [](const ConsumerGroup& consumer) { return consumer.members().empty(); },
-                          [](const ShareGroup& share) { return share.members.empty(); },
-                          [](const StreamsGroup& streams) { return streams.members.empty(); }},
+  return std::visit(Overloaded{[](const ClassicGroup& classic) { return classic.state == ClassicState::empty; },
+                               [](const ConsumerGroup& consumer) { return consumer.members().empty(); },
+                               [](const ShareGroup& share) { return share.members.empty(); },
+                               [](const StreamsGroup& streams) { return streams.members.empty(); }},
                     group.kind);
 }
 
 bool is_subscribed(const Group& group, std::string_view topic) {
-  return std::visit(Cases{[&](const ClassicGroup& classic) { return is_subscribed(classic, topic); },
-                          [&](const ConsumerGroup& consumer) { return consumer.is_subscribed(topic); },
-                          [](const ShareGroup&) { return false; },  // no committed offsets
-                          [&](const StreamsGroup& streams) { return is_subscribed(streams, topic); }},
+  return std::visit(Overloaded{[&](const ClassicGroup& classic) { return is_subscribed(classic, topic); },
+                               [&](const ConsumerGroup& consumer) { return consumer.is_subscribed(topic); },
+                               [](const ShareGroup&) { return false; },  // no committed offsets
+                               [&](const StreamsGroup& streams) { return is_subscribed(streams, topic); }},
                     group.kind);
 }
 
@@ -69,11 +69,12 @@ static void add_tombstones(const Group& group, const Kind& kind, std::vector<Coo
 }
 
 void add_group_tombstones(const Group& group, std::vector<CoordinatorRecord>& records) {
-  std::visit(Cases{[&](const ClassicGroup&) { records.push_back(group_tombstone(group.id)); },
-                   [&](const ConsumerGroup& consumer) { add_tombstones<GroupChange>(group, consumer, records); },
-                   [&](const ShareGroup& share) { add_tombstones<ShareGroupChange>(group, share, records); },
-                   [&](const StreamsGroup& streams) { add_tombstones<StreamsGroupChange>(group, streams, records); }},
-             group.kind);
+  std::visit(
+      Overloaded{[&](const ClassicGroup&) { records.push_back(group_tombstone(group.id)); },
+                 [&](const ConsumerGroup& consumer) { add_tombstones<GroupChange>(group, consumer, records); },
+                 [&](const ShareGroup& share) { add_tombstones<ShareGroupChange>(group, share, records); },
+                 [&](const StreamsGroup& streams) { add_tombstones<StreamsGroupChange>(group, streams, records); }},
+      group.kind);
 }
 
 }  // namespace moldau::groups

@@ -10,14 +10,15 @@
 namespace moldau::groups {
 namespace {
 
-std::unexpected<Refusal> refuse_upgrade(const std::string& group_id, std::string_view reason) {
+std::unexpected<GroupError> reject_upgrade(const std::string& group_id, std::string_view reason) {
   log_info("group {}: cannot upgrade the classic group for a joining consumer protocol member: {}", group_id, reason);
-  return fail(Refusal{ErrorCode::group_id_not_found,
-                      fmt::format("Cannot upgrade the classic group {} to a consumer group: {}.", group_id, reason)});
+  return fail(
+      GroupError{ErrorCode::group_id_not_found,
+                 fmt::format("Cannot upgrade the classic group {} to a consumer group: {}.", group_id, reason)});
 }
 
-std::optional<ConsumerMember> converted(const ClassicMember& from, const ClassicGroup& group,
-                                        const metadata::MetadataImage& image) {
+std::optional<ConsumerMember> convert_member(const ClassicMember& from, const ClassicGroup& group,
+                                             const metadata::MetadataImage& image) {
   const Bytes* metadata = group.protocol_name ? from.metadata(*group.protocol_name) : nullptr;
   if (metadata == nullptr && !from.protocols.empty()) metadata = &from.protocols.front().metadata;
   if (metadata == nullptr) return std::nullopt;
@@ -45,7 +46,7 @@ std::optional<ConsumerMember> converted(const ClassicMember& from, const Classic
   return member;
 }
 
-ClassicMember converted(const ConsumerMember& from) {
+ClassicMember convert_member(const ConsumerMember& from) {
   ClassicMember member;
   member.id = from.id;
   member.instance_id = from.instance_id;
@@ -60,19 +61,20 @@ ClassicMember converted(const ConsumerMember& from) {
 
 }  // namespace
 
-result<GroupChange, Refusal> upgrade(Turn& turn, const std::string& group_id, const ClassicGroup& group) {
+result<GroupChange, GroupError> upgrade(Turn& turn, const std::string& group_id, const ClassicGroup& group) {
   const metadata::ConsumerGroupsConfig& config = turn.shard.config.consumer;
-  if (!config.may_upgrade) return refuse_upgrade(group_id, "group.consumer.migration.policy forbids it");
-  if (!uses_consumer_protocol(group)) return refuse_upgrade(group_id, "it does not use the consumer embedded protocol");
+  if (!config.may_upgrade) return reject_upgrade(group_id, "group.consumer.migration.policy forbids it");
+  if (!uses_consumer_protocol(group)) return reject_upgrade(group_id, "it does not use the consumer embedded protocol");
   if (std::cmp_greater(group.members.size(), config.max_size))
-    return refuse_upgrade(group_id, "it has more members than group.consumer.max.size allows");
+    return reject_upgrade(group_id, "it has more members than group.consumer.max.size allows");
   refresh_view(turn, group_id);
   TopicView& topics = turn.shard.topics;
   std::vector<ConsumerMember> members;
   for (const auto& [id, member] : group.members) {
-    auto one = converted(member, group, topics.image());
-    if (!one) return refuse_upgrade(group_id, "it uses a custom assignor, or a member's subscription is malformed");
-    members.push_back(std::move(*one));
+    auto consumer_member = convert_member(member, group, topics.image());
+    if (!consumer_member)
+      return reject_upgrade(group_id, "it uses a custom assignor, or a member's subscription is malformed");
+    members.push_back(std::move(*consumer_member));
   }
 
   GroupChange change(group_id, {});
@@ -81,7 +83,7 @@ result<GroupChange, Refusal> upgrade(Turn& turn, const std::string& group_id, co
   for (const ConsumerMember& member : members) change.write_target(member.id, without_epochs(member.assigned));
   change.write_target_epoch(group.generation, 0);
   for (const ConsumerMember& member : members) change.write_assignment(member);
-  change.write_first({group_tombstone(group_id)});
+  change.prepend_records({group_tombstone(group_id)});
   return change;
 }
 
@@ -90,8 +92,8 @@ void release_classic_members(Turn& turn, const std::string& group_id) {
   if (group == nullptr) return;
   turn.shard.deadlines.cancel_group(group_id);
   for (auto& [id, member] : group->members) {
-    answer_join(turn, {group_id, *group}, member, join_error(id, ErrorCode::rebalance_in_progress));
-    answer_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
+    complete_parked_join(turn, {group_id, *group}, member, join_error(id, ErrorCode::rebalance_in_progress));
+    complete_parked_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
     restart_consumer_session(turn, group_id, id, member.session_timeout_ms);
   }
   if (!group->members.empty())
@@ -111,7 +113,7 @@ bool may_downgrade(const GroupConfig& config, const ConsumerGroup& group) {
          std::cmp_less_equal(members, config.max_group_size) && has_common_protocol(group);
 }
 
-InFlight& downgrade(Turn& turn, GroupChange change) {
+InFlightAppend& downgrade(Turn& turn, GroupChange change) {
   const std::string id = change.id();
   const ConsumerGroup from = change.group();
   const metadata::MetadataImage& image = turn.shard.topics.image();
@@ -119,7 +121,7 @@ InFlight& downgrade(Turn& turn, GroupChange change) {
   group.state = group.previous_state = ClassicState::stable;
   group.state_timestamp_ms = turn.now_ms;
   group.generation = from.epoch;
-  for (const auto& [member_id, member] : from.members()) add_member(group, converted(*member), "consumer");
+  for (const auto& [member_id, member] : from.members()) add_member(group, convert_member(*member), "consumer");
   group.protocol_name = select_protocol(group);
   refresh_subscribed_topics(group);
   std::map<std::string, Bytes> assignments;
@@ -132,17 +134,17 @@ InFlight& downgrade(Turn& turn, GroupChange change) {
   change.delete_group();
   std::vector<CoordinatorRecord> records = change.take_records();
   records.push_back(group_record(id, group, assignments));
-  InFlight& in_flight = append_group(turn, id, std::move(records), std::move(group));
+  InFlightAppend& in_flight = append_group(turn, id, std::move(records), std::move(group));
   const AppendId append = in_flight.id;
   turn.shard.deadlines.cancel_group(id);
-  Group& made = *find_group(turn.shard, id);
-  const ClassicRef at{made.id, std::get<ClassicGroup>(made.kind)};
-  for (const auto& [member_id, member] : at.group.members) restart_session(turn, at, member);
+  Group& new_group = *find_group(turn.shard, id);
+  const ClassicRef ref{new_group.id, std::get<ClassicGroup>(new_group.kind)};
+  for (const auto& [member_id, member] : ref.group.members) restart_session(turn, ref, member);
   log_info("group {}: downgraded from a consumer group to a classic group with {} members", id,
-           at.group.members.size());
-  prepare_rebalance(turn, at);
+           ref.group.members.size());
+  prepare_rebalance(turn, ref);
   // Look the append up again, because the rebalance may have added more.
-  return *std::ranges::find(turn.shard.in_flight, append, &InFlight::id);
+  return *std::ranges::find(turn.shard.in_flight, append, &InFlightAppend::id);
 }
 
 }  // namespace moldau::groups

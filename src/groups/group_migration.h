@@ -15,7 +15,8 @@ namespace moldau::groups {
 
 // Returns the change that converts a non-empty classic group to a consumer group, or GROUP_ID_NOT_FOUND if the
 // configuration or the members do not allow it.
-[[nodiscard]] result<GroupChange, Refusal> upgrade(Turn& turn, const std::string& group_id, const ClassicGroup& group);
+[[nodiscard]] result<GroupChange, GroupError> upgrade(Turn& turn, const std::string& group_id,
+                                                      const ClassicGroup& group);
 // Fails pending JoinGroup and SyncGroup requests with REBALANCE_IN_PROGRESS. Call it before committing the upgrade.
 void release_classic_members(Turn& turn, const std::string& group_id);
 
@@ -23,6 +24,6 @@ void release_classic_members(Turn& turn, const std::string& group_id);
 // group.consumer.migration.policy and group.max.size allow a downgrade.
 [[nodiscard]] bool may_downgrade(const GroupConfig& config, const ConsumerGroup& group);
 // Adds the conversion to `change`, appends it, and starts a rebalance of the resulting classic group.
-InFlight& downgrade(Turn& turn, GroupChange change);
+InFlightAppend& downgrade(Turn& turn, GroupChange change);
 
 }  // namespace moldau::groups

@@ -15,11 +15,11 @@ struct GroupMigrationTest : ::testing::Test {
   GroupMigrationTest() { t = world.put_topic("t", 4); }
 
   std::string type() {
-    const auto listed = world.ask<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
-    return listed.empty() ? "none" : listed[0].group_type + " " + listed[0].group_state;
+    const auto listings = world.round_trip<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
+    return listings.empty() ? "none" : listings[0].group_type + " " + listings[0].group_state;
   }
   // The number of partitions in a classic member's SyncGroup response.
-  size_t assigned(const SyncGroupResponse& response) {
+  size_t assigned_count(const SyncGroupResponse& response) {
     protocol::Reader reader(ByteView(response.assignment).subspan(2));
     const auto assignment = protocol::decode<protocol::ConsumerProtocolAssignment>(reader, 1);
     return assignment->assigned_partitions.empty() ? 0 : assignment->assigned_partitions[0].partitions.size();
@@ -27,15 +27,15 @@ struct GroupMigrationTest : ::testing::Test {
   // Joins and syncs in a consumer group, where neither request waits for other members.
   SyncGroupResponse join_and_sync(Member& member) {
     member.join();
-    EXPECT_EQ(member.take_join().error_code, ErrorCode::none);
-    return world.ask<SyncGroupResponse>(member.sync_request(), 5);
+    EXPECT_EQ(member.take_join_response().error_code, ErrorCode::none);
+    return world.round_trip<SyncGroupResponse>(member.sync_request(), 5);
   }
-  ErrorCode beat(const Member& member) {
+  ErrorCode classic_heartbeat(const Member& member) {
     protocol::HeartbeatRequest request;
     request.group_id = "g";
     request.member_id = member.id;
     request.generation_id = member.generation;
-    return world.ask<protocol::HeartbeatResponse>(request, 4).error_code;
+    return world.round_trip<protocol::HeartbeatResponse>(request, 4).error_code;
   }
 
   TestWorld world;
@@ -47,7 +47,7 @@ struct GroupMigrationTest : ::testing::Test {
 TEST_F(GroupMigrationTest, classic_group_is_upgraded_when_a_consumer_member_joins) {
   classic.join();
   world.advance(3'000);
-  classic.take_join();
+  classic.take_join_response();
   const Bytes all = encode_assignment({{t, {0, 1, 2, 3}}}, classic.protocols[0].second, [&] {
     metadata::MetadataImage image;
     auto topic = std::make_shared<metadata::Topic>();
@@ -55,17 +55,17 @@ TEST_F(GroupMigrationTest, classic_group_is_upgraded_when_a_consumer_member_join
     image.topics_by_id.insert_or_assign(t, topic);
     return image;
   }());
-  world.ask<SyncGroupResponse>(classic.sync_request({{classic.id, std::string(as_text(all))}}), 5);
+  world.round_trip<SyncGroupResponse>(classic.sync_request({{classic.id, std::string(as_text(all))}}), 5);
   EXPECT_EQ(type(), "classic Stable");
 
-  consumer.beat();
+  consumer.heartbeat();
   EXPECT_EQ(type(), "consumer Reconciling");
   EXPECT_EQ(consumer.owned.size(), 0u);
-  EXPECT_EQ(beat(classic), ErrorCode::rebalance_in_progress);
-  EXPECT_EQ(assigned(join_and_sync(classic)), 2u);
-  consumer.beat();
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::rebalance_in_progress);
+  EXPECT_EQ(assigned_count(join_and_sync(classic)), 2u);
+  consumer.heartbeat();
   EXPECT_EQ(consumer.owned.size(), 2u);
-  EXPECT_EQ(beat(classic), ErrorCode::none);
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::none);
   EXPECT_EQ(type(), "consumer Stable");
   const std::string before = world.shard().durable_state();
   world.restart();
@@ -73,20 +73,20 @@ TEST_F(GroupMigrationTest, classic_group_is_upgraded_when_a_consumer_member_join
 }
 
 TEST_F(GroupMigrationTest, consumer_group_is_downgraded_when_only_classic_members_remain) {
-  consumer.beat();
+  consumer.heartbeat();
   EXPECT_EQ(consumer.owned.size(), 4u);
   world.advance(1'000);
-  EXPECT_EQ(assigned(join_and_sync(classic)), 0u);
-  consumer.beat();
-  consumer.beat();
-  EXPECT_EQ(beat(classic), ErrorCode::rebalance_in_progress) << "its target partitions have been released";
-  EXPECT_EQ(assigned(join_and_sync(classic)), 2u);
+  EXPECT_EQ(assigned_count(join_and_sync(classic)), 0u);
+  consumer.heartbeat();
+  consumer.heartbeat();
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::rebalance_in_progress) << "its target partitions have been released";
+  EXPECT_EQ(assigned_count(join_and_sync(classic)), 2u);
 
   consumer.leave();
   EXPECT_EQ(type(), "classic PreparingRebalance");
-  EXPECT_EQ(beat(classic), ErrorCode::rebalance_in_progress);
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::rebalance_in_progress);
   classic.join();
-  EXPECT_EQ(classic.take_join().error_code, ErrorCode::none);
+  EXPECT_EQ(classic.take_join_response().error_code, ErrorCode::none);
   EXPECT_TRUE(classic.is_leader());
   world.restart();
   EXPECT_EQ(type(), "classic Stable") << "the group is stored with its last assignment";
@@ -94,7 +94,7 @@ TEST_F(GroupMigrationTest, consumer_group_is_downgraded_when_only_classic_member
 
 // Otherwise its members would fall back to auto.offset.reset.
 TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_recreated) {
-  consumer.beat();
+  consumer.heartbeat();
   consumer.leave();
   classic.commit("t", 0, 7);
   world.hold();
@@ -105,14 +105,14 @@ TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_recreate
 }
 
 TEST_F(GroupMigrationTest, duplicate_protocols_are_ignored) {
-  consumer.beat();
+  consumer.heartbeat();
   world.advance(1'000);
   classic.protocols.push_back(classic.protocols[0]);
   join_and_sync(classic);
   consumer.leave();
   EXPECT_EQ(type(), "classic PreparingRebalance");
   classic.join();
-  EXPECT_EQ(classic.take_join().protocol_name, "range");
+  EXPECT_EQ(classic.take_join_response().protocol_name, "range");
 }
 
 TEST_F(GroupMigrationTest, migration_policy_can_disable_migration) {
@@ -123,56 +123,56 @@ TEST_F(GroupMigrationTest, migration_policy_can_disable_migration) {
   Member old{strict};
   old.join();
   strict.advance(3'000);
-  old.take_join();
+  old.take_join_response();
   ConsumerClient joining{strict, "new"};
-  EXPECT_EQ(joining.beat().error_code, ErrorCode::group_id_not_found);
+  EXPECT_EQ(joining.heartbeat().error_code, ErrorCode::group_id_not_found);
   joining.group = "h";
-  EXPECT_EQ(joining.beat().error_code, ErrorCode::none);
+  EXPECT_EQ(joining.heartbeat().error_code, ErrorCode::none);
   old.group = "h";
   old.id.clear();
   old.join();
-  EXPECT_EQ(old.take_join().error_code, ErrorCode::inconsistent_group_protocol);
+  EXPECT_EQ(old.take_join_response().error_code, ErrorCode::inconsistent_group_protocol);
 }
 
 TEST_F(GroupMigrationTest, a_classic_member_gets_its_id_before_its_subscription_is_read) {
-  consumer.beat();
+  consumer.heartbeat();
   JoinGroupRequest request = classic.join_request();
   request.protocols.front().metadata = {};
-  const auto first = world.ask<JoinGroupResponse>(request, 5);
+  const auto first = world.round_trip<JoinGroupResponse>(request, 5);
   EXPECT_EQ(first.error_code, ErrorCode::member_id_required);
   request.member_id = first.member_id;
-  EXPECT_EQ(world.ask<JoinGroupResponse>(request, 5).error_code, ErrorCode::inconsistent_group_protocol);
+  EXPECT_EQ(world.round_trip<JoinGroupResponse>(request, 5).error_code, ErrorCode::inconsistent_group_protocol);
 }
 
 TEST_F(GroupMigrationTest, failed_upgrade_restores_the_classic_group) {
   classic.join();
   world.advance(3'000);
-  classic.take_join();
-  world.ask<SyncGroupResponse>(classic.sync_request({{classic.id, ""}}), 5);
+  classic.take_join_response();
+  world.round_trip<SyncGroupResponse>(classic.sync_request({{classic.id, ""}}), 5);
   world.hold();
   const ReplyToken joining = consumer.send();
   world.fail(ErrorCode::not_enough_replicas);
-  EXPECT_EQ(world.answer<ConsumerClient::Response>(joining).error_code, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(world.take_response<ConsumerClient::Response>(joining).error_code, ErrorCode::coordinator_not_available);
   world.release();
   EXPECT_EQ(type(), "classic Stable");
-  EXPECT_EQ(beat(classic), ErrorCode::none);
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::none);
   world.advance(classic.session_timeout_ms + 1);
-  EXPECT_EQ(beat(classic), ErrorCode::unknown_member_id) << "its session still expires";
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::unknown_member_id) << "its session still expires";
 }
 
 TEST_F(GroupMigrationTest, classic_members_that_do_not_rejoin_are_removed) {
-  consumer.beat();
+  consumer.heartbeat();
   world.advance(1'000);
   classic.rebalance_timeout_ms = 8'000;
   join_and_sync(classic);
-  consumer.beat();
-  consumer.beat();
+  consumer.heartbeat();
+  consumer.heartbeat();
   for (int i = 0; i < 5; ++i) {
-    beat(classic);
-    consumer.beat();
+    classic_heartbeat(classic);
+    consumer.heartbeat();
     world.advance(2'000);
   }
-  EXPECT_EQ(beat(classic), ErrorCode::unknown_member_id);
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::unknown_member_id);
 }
 
 }  // namespace

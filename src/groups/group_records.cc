@@ -85,16 +85,16 @@ CoordinatorRecord group_record(const std::string& group_id, const ClassicGroup& 
   value.current_state_timestamp = group.state_timestamp_ms.value_or(-1);
   value.members.reserve(group.members.size());
   for (const auto& [id, member] : group.members) {
-    auto& written = value.members.emplace_back();
-    written.member_id = id;
-    written.group_instance_id = member.instance_id;
-    written.client_id = member.client_id;
-    written.client_host = member.client_host;
-    written.rebalance_timeout = member.rebalance_timeout_ms;
-    written.session_timeout = member.session_timeout_ms;
+    auto& stored = value.members.emplace_back();
+    stored.member_id = id;
+    stored.group_instance_id = member.instance_id;
+    stored.client_id = member.client_id;
+    stored.client_host = member.client_host;
+    stored.rebalance_timeout = member.rebalance_timeout_ms;
+    stored.session_timeout = member.session_timeout_ms;
     const Bytes* metadata = group.protocol_name ? member.metadata(*group.protocol_name) : nullptr;
-    if (metadata != nullptr) written.subscription = *metadata;
-    if (const auto at = assignments.find(id); at != assignments.end()) written.assignment = at->second;
+    if (metadata != nullptr) stored.subscription = *metadata;
+    if (const auto it = assignments.find(id); it != assignments.end()) stored.assignment = it->second;
   }
   return {group_key_bytes(group_id), with_prefix(group_value_version, value, group_value_version)};
 }
@@ -116,19 +116,19 @@ result<ParsedRecord, std::string> parse_record(ByteView key, std::optional<ByteV
   if (record_type == 0 || record_type == 1) return parse_offset(rest, value);
   if (record_type == 2) return parse_group(rest, value);
   if (is_record_of<ConsumerGroupRecord>(record_type)) {
-    RecordOfConsumerGroup of_group{.group = rest.string(false), .record = {}};
-    MOLDAU_TRY(of_group.record, parse_typed_record<ConsumerGroupRecord>(record_type, rest, value));
-    return of_group;
+    ParsedConsumerGroupRecord parsed{.group = rest.string(false), .record = {}};
+    MOLDAU_TRY(parsed.record, parse_typed_record<ConsumerGroupRecord>(record_type, rest, value));
+    return parsed;
   }
   if (is_record_of<ShareGroupRecord>(record_type)) {
-    RecordOfShareGroup of_group{.group = rest.string(false), .record = {}};
-    MOLDAU_TRY(of_group.record, parse_typed_record<ShareGroupRecord>(record_type, rest, value));
-    return of_group;
+    ParsedShareGroupRecord parsed{.group = rest.string(false), .record = {}};
+    MOLDAU_TRY(parsed.record, parse_typed_record<ShareGroupRecord>(record_type, rest, value));
+    return parsed;
   }
   if (is_record_of<StreamsGroupRecord>(record_type)) {
-    RecordOfStreamsGroup of_group{.group = rest.string(false), .record = {}};
-    MOLDAU_TRY(of_group.record, parse_typed_record<StreamsGroupRecord>(record_type, rest, value));
-    return of_group;
+    ParsedStreamsGroupRecord parsed{.group = rest.string(false), .record = {}};
+    MOLDAU_TRY(parsed.record, parse_typed_record<StreamsGroupRecord>(record_type, rest, value));
+    return parsed;
   }
   return UnknownRecord{record_type};
 }

@@ -39,15 +39,15 @@ struct ClassicGroupRecord {
   std::string group;
   std::optional<protocol::GroupMetadataValue> value;
 };
-struct RecordOfConsumerGroup {
+struct ParsedConsumerGroupRecord {
   std::string group;
   ConsumerGroupRecord record;
 };
-struct RecordOfShareGroup {
+struct ParsedShareGroupRecord {
   std::string group;
   ShareGroupRecord record;
 };
-struct RecordOfStreamsGroup {
+struct ParsedStreamsGroupRecord {
   std::string group;
   StreamsGroupRecord record;
 };
@@ -55,8 +55,8 @@ struct RecordOfStreamsGroup {
 struct UnknownRecord {
   int16_t record_type = 0;
 };
-using ParsedRecord = std::variant<OffsetRecord, ClassicGroupRecord, RecordOfConsumerGroup, RecordOfShareGroup,
-                                  RecordOfStreamsGroup, UnknownRecord>;
+using ParsedRecord = std::variant<OffsetRecord, ClassicGroupRecord, ParsedConsumerGroupRecord, ParsedShareGroupRecord,
+                                  ParsedStreamsGroupRecord, UnknownRecord>;
 
 // On failure, returns a loggable description of why the record is invalid.
 [[nodiscard]] result<ParsedRecord, std::string> parse_record(ByteView key, std::optional<ByteView> value);

@@ -28,41 +28,42 @@ bool adds_offsets(const OffsetStore& offsets, const auto& commit) {
 }
 
 // After any error, such as a disconnect, clients send a full heartbeat, so a non-null field may be unchanged.
-bool repeats(const auto& sent, const auto& stored) { return !sent || sent == stored; }
+bool is_field_unchanged(const auto& sent, const auto& stored) { return !sent || sent == stored; }
 
-bool repeats_topics(const std::optional<std::vector<std::string>>& sent, const std::vector<std::string>& stored) {
+bool are_topics_unchanged(const std::optional<std::vector<std::string>>& sent, const std::vector<std::string>& stored) {
   return !sent || make_subscription(*sent)->topics == stored;
 }
 
-bool repeats_member(const protocol::ConsumerGroupHeartbeatRequest& sent, const ConsumerMember& member) {
-  return repeats_topics(sent.subscribed_topic_names, member.subscription->topics) &&
-         repeats(sent.subscribed_topic_regex, member.subscription->regex) &&
-         repeats(sent.instance_id, member.instance_id);
+bool is_member_unchanged(const protocol::ConsumerGroupHeartbeatRequest& request, const ConsumerMember& member) {
+  return are_topics_unchanged(request.subscribed_topic_names, member.subscription->topics) &&
+         is_field_unchanged(request.subscribed_topic_regex, member.subscription->regex) &&
+         is_field_unchanged(request.instance_id, member.instance_id);
 }
 
-bool repeats_member(const protocol::ShareGroupHeartbeatRequest& sent, const ShareMember& member) {
-  return repeats_topics(sent.subscribed_topic_names, member.topics);
+bool is_member_unchanged(const protocol::ShareGroupHeartbeatRequest& request, const ShareMember& member) {
+  return are_topics_unchanged(request.subscribed_topic_names, member.topics);
 }
 
 // Task offsets are not compared: they are only hints, which the heartbeat handler drops instead.
-bool repeats_member(const protocol::StreamsGroupHeartbeatRequest& sent, const StreamsMember& member) {
+bool is_member_unchanged(const protocol::StreamsGroupHeartbeatRequest& request, const StreamsMember& member) {
   const auto is_known = [&member](const auto& tag) {
-    const auto known = member.client_tags.find(tag.key);
-    return known != member.client_tags.end() && known->second == tag.value;
+    const auto it = member.client_tags.find(tag.key);
+    return it != member.client_tags.end() && it->second == tag.value;
   };
-  return repeats(sent.instance_id, member.instance_id) && repeats(sent.process_id, member.process_id) &&
-         (!sent.user_endpoint || (member.endpoint && member.endpoint->host == sent.user_endpoint->host)) &&
-         (!sent.client_tags || std::ranges::all_of(*sent.client_tags, is_known));
+  return is_field_unchanged(request.instance_id, member.instance_id) &&
+         is_field_unchanged(request.process_id, member.process_id) &&
+         (!request.user_endpoint || (member.endpoint && member.endpoint->host == request.user_endpoint->host)) &&
+         (!request.client_tags || std::ranges::all_of(*request.client_tags, is_known));
 }
 
 template <class Kind>
-Growth growth_by_heartbeat(const Group& group, const Call& call, const auto& sent) {
+Growth heartbeat_growth(const Group& group, const Call& call, const auto& request) {
   const Kind* const kind = std::get_if<Kind>(&group.kind);
-  const auto member = kind == nullptr ? nullptr : kind->find(sent.member_id);
+  const auto member = kind == nullptr ? nullptr : kind->find(request.member_id);
   // An unknown member with a nonzero epoch is let through so that it gets UNKNOWN_MEMBER_ID.
-  if (member == nullptr) return sent.member_epoch == 0 ? Growth::new_entries : Growth::nothing;
-  const bool is_same =
-      call.client_id == member->client_id && repeats(sent.rack_id, member->rack_id) && repeats_member(sent, *member);
+  if (member == nullptr) return request.member_epoch == 0 ? Growth::new_entries : Growth::nothing;
+  const bool is_same = call.client_id == member->client_id && is_field_unchanged(request.rack_id, member->rack_id) &&
+                       is_member_unchanged(request, *member);
   return is_same ? Growth::nothing : Growth::larger_entries;
 }
 
@@ -73,11 +74,11 @@ Growth growth_of(const ShardState& shard, const Group& group, const Call& call, 
   if (const auto* commit = std::get_if<TransactionalCommit>(&request))  // pending offsets use additional memory
     return adds_offsets(shard.offsets, commit->request) ? new_entries : larger_entries;
   if (const auto* consumer = std::get_if<ConsumerHeartbeat>(&request))
-    return growth_by_heartbeat<ConsumerGroup>(group, call, consumer->request);
+    return heartbeat_growth<ConsumerGroup>(group, call, consumer->request);
   if (const auto* share = std::get_if<protocol::ShareGroupHeartbeatRequest>(&request))
-    return growth_by_heartbeat<ShareGroup>(group, call, *share);
+    return heartbeat_growth<ShareGroup>(group, call, *share);
   if (const auto* streams = std::get_if<protocol::StreamsGroupHeartbeatRequest>(&request))
-    return growth_by_heartbeat<StreamsGroup>(group, call, *streams);
+    return heartbeat_growth<StreamsGroup>(group, call, *streams);
   if (const auto* join = std::get_if<protocol::JoinGroupRequest>(&request))
     return join->member_id.empty() ? new_entries : larger_entries;
   return std::holds_alternative<protocol::SyncGroupRequest>(request) ? larger_entries : new_entries;
@@ -97,11 +98,11 @@ const std::string* growing_group(const Request& request) {
   if (const auto* share = std::get_if<protocol::ShareGroupHeartbeatRequest>(&request)) return unless_leaving(*share);
   if (const auto* streams = std::get_if<protocol::StreamsGroupHeartbeatRequest>(&request))
     return unless_leaving(*streams);
-  const auto* shared = std::get_if<SharedTopicsRequest>(&request);
+  const auto* shared = std::get_if<ShareGroupTopicsRequest>(&request);
   return shared == nullptr || shared->add.empty() ? nullptr : &shared->group;
 }
 
-bool is_stopped_by_alarm(ShardState& shard, const Call& call, const Request& request) {
+bool is_blocked_by_alarm(ShardState& shard, const Call& call, const Request& request) {
   const std::string* const id = call.memory_alarm == AlarmLevel::none ? nullptr : growing_group(request);
   if (id == nullptr) return false;
   const Group* const group = find_group(shard, *id);

@@ -9,6 +9,6 @@ namespace moldau::groups {
 // The group that the request may create or add to; null if it only reads or removes.
 [[nodiscard]] const std::string* growing_group(const Request& request);
 
-[[nodiscard]] bool is_stopped_by_alarm(ShardState& shard, const Call& call, const Request& request);
+[[nodiscard]] bool is_blocked_by_alarm(ShardState& shard, const Call& call, const Request& request);
 
 }  // namespace moldau::groups

@@ -7,7 +7,7 @@
 namespace moldau::groups {
 namespace {
 
-ErrorCode beat(Turn& turn, const protocol::HeartbeatRequest& request) {
+ErrorCode process_classic_heartbeat(Turn& turn, const protocol::HeartbeatRequest& request) {
   if (request.group_id.empty()) return ErrorCode::invalid_group_id;
   Group* found = find_group(turn.shard, request.group_id);
   if (const ConsumerGroup* consumer = as_consumer(found)) return heartbeat_in_consumer_group(turn, request, *consumer);
@@ -24,7 +24,7 @@ ErrorCode beat(Turn& turn, const protocol::HeartbeatRequest& request) {
 
 void heartbeat(Turn& turn, const Call& call, const protocol::HeartbeatRequest& request) {
   protocol::HeartbeatResponse response;
-  response.error_code = beat(turn, request);
+  response.error_code = process_classic_heartbeat(turn, request);
   reply(turn, call.token, std::move(response));
 }
 

@@ -17,7 +17,7 @@ using protocol::DescribeGroupsRequest;
 using protocol::DescribeGroupsResponse;
 using protocol::ListGroupsResponse;
 
-std::vector<std::string> lines_of(const std::string& name) {
+std::vector<std::string> read_vector_lines(const std::string& name) {
   std::ifstream file(std::string(MOLDAU_SOURCE_DIR) + "/tests/data/vectors/groups/" + name);
   std::vector<std::string> lines;
   for (std::string line; std::getline(file, line);) lines.push_back(line);
@@ -25,10 +25,10 @@ std::vector<std::string> lines_of(const std::string& name) {
 }
 
 void replay_line(CoordinatorShard& shard, const std::string& line) {
-  std::istringstream words(line);
+  std::istringstream fields(line);
   std::string kind, key, value;
   int64_t producer_id = -1;
-  words >> kind >> producer_id >> key >> value;
+  fields >> kind >> producer_id >> key >> value;
   if (kind == "marker") return shard.replay_transaction_marker(producer_id, key == "commit");
   const Bytes key_bytes = from_hex(key);
   const Bytes value_bytes = value == "-" ? Bytes() : from_hex(value);
@@ -37,22 +37,22 @@ void replay_line(CoordinatorShard& shard, const std::string& line) {
       << line;
 }
 
-template <class Wanted>
-Wanted ask(CoordinatorShard& shard, const Request& request, int16_t version) {
+template <class ResponseType>
+ResponseType round_trip(CoordinatorShard& shard, const Request& request, int16_t version) {
   auto output = shard.step({.token = 1, .version = version}, request, 0);
-  return std::get<Wanted>(output.replies.at(0).response);
+  return std::get<ResponseType>(output.replies.at(0).response);
 }
 
 void add_group_lines(CoordinatorShard& shard, std::vector<std::string>& lines) {
-  for (const auto& group : ask<ListGroupsResponse>(shard, GroupPage{}, 5).groups) {
+  for (const auto& group : round_trip<ListGroupsResponse>(shard, GroupPage{}, 5).groups) {
     DescribeGroupsRequest request;
     request.groups = {group.group_id};
-    const auto described = ask<DescribeGroupsResponse>(shard, request, 6).groups[0];
+    const auto description = round_trip<DescribeGroupsResponse>(shard, request, 6).groups[0];
     const bool is_classic = group.group_type == "classic";
     lines.push_back(fmt::format("group {} {} {} '{}' '{}' {}", group.group_id, group.group_type, group.group_state,
-                                group.protocol_type, described.protocol_data,
-                                is_classic ? std::to_string(described.members.size()) : "-"));
-    for (const auto& member : described.members) {
+                                group.protocol_type, description.protocol_data,
+                                is_classic ? std::to_string(description.members.size()) : "-"));
+    for (const auto& member : description.members) {
       lines.push_back(fmt::format("member {} {} {} {} {}", group.group_id, member.member_id,
                                   member.group_instance_id.value_or("-"), member.client_id, member.client_host));
     }
@@ -61,7 +61,7 @@ void add_group_lines(CoordinatorShard& shard, std::vector<std::string>& lines) {
 
 TEST(KafkaOffsetsLog, replay_yields_the_same_groups_and_offsets_as_kafka) {
   CoordinatorShard shard = shard_for_test();
-  const auto records = lines_of("consumer-offsets.txt");
+  const auto records = read_vector_lines("consumer-offsets.txt");
   ASSERT_FALSE(records.empty());
   for (const std::string& line : records) replay_line(shard, line);
   (void)shard.finish_loading(0);
@@ -73,7 +73,7 @@ TEST(KafkaOffsetsLog, replay_yields_the_same_groups_and_offsets_as_kafka) {
         lines.push_back(fmt::format("offset {} {} {} {} {} '{}'", group, topic, partition, offset.offset,
                                     offset.leader_epoch, offset.metadata));
       });
-  auto expected = lines_of("consumer-offsets.expected.txt");
+  auto expected = read_vector_lines("consumer-offsets.expected.txt");
   // Offsets of an open transaction are not visible, and reads with require_stable get an error.
   std::erase_if(expected, [&](const std::string& line) {
     if (!line.starts_with("unstable ")) return false;

@@ -16,30 +16,31 @@ using protocol::LeaveGroupResponse;
 
 // Finds the member to remove, or returns an error. Administrators may remove a static member by its instance id alone,
 // with an empty member id.
-ErrorCode resolve(const ClassicGroup& group, const LeaveGroupRequest::MemberIdentity& leaving, std::string& member_id) {
-  member_id = leaving.member_id;
+ErrorCode resolve(const ClassicGroup& group, const LeaveGroupRequest::MemberIdentity& identity,
+                  std::string& member_id) {
+  member_id = identity.member_id;
   if (member_id.empty()) {
-    const auto at =
-        leaving.group_instance_id ? group.static_members.find(*leaving.group_instance_id) : group.static_members.end();
-    if (at == group.static_members.end()) return ErrorCode::unknown_member_id;
-    member_id = at->second;
+    const auto it = identity.group_instance_id ? group.static_members.find(*identity.group_instance_id)
+                                               : group.static_members.end();
+    if (it == group.static_members.end()) return ErrorCode::unknown_member_id;
+    member_id = it->second;
     return ErrorCode::none;
   }
   if (group.pending_join.contains(member_id)) return ErrorCode::none;
-  return validate_member(group, member_id, leaving.group_instance_id);
+  return validate_member(group, member_id, identity.group_instance_id);
 }
 
-ErrorCode leave(Turn& turn, const ClassicRef& at, const LeaveGroupRequest::MemberIdentity& leaving) {
+ErrorCode leave(Turn& turn, const ClassicRef& ref, const LeaveGroupRequest::MemberIdentity& identity) {
   std::string member_id;
-  const ErrorCode error = resolve(at.group, leaving, member_id);
+  const ErrorCode error = resolve(ref.group, identity, member_id);
   if (error != ErrorCode::none) return error;
-  log_info("group {}: member {} left; reason: {}", at.id, member_id, leaving.reason.value_or("not provided"));
-  if (ClassicMember* member = find_member(at.group, member_id)) {
-    answer_join(turn, at, *member, join_error("", ErrorCode::unknown_member_id));
-    answer_sync(turn, *member, {.error_code = ErrorCode::unknown_member_id});
+  log_info("group {}: member {} left; reason: {}", ref.id, member_id, identity.reason.value_or("not provided"));
+  if (ClassicMember* member = find_member(ref.group, member_id)) {
+    complete_parked_join(turn, ref, *member, join_error("", ErrorCode::unknown_member_id));
+    complete_parked_sync(turn, *member, {.error_code = ErrorCode::unknown_member_id});
   }
-  cancel_session(turn, at, member_id);
-  remove_member(at.group, member_id);
+  cancel_session(turn, ref, member_id);
+  remove_member(ref.group, member_id);
   return ErrorCode::none;
 }
 
@@ -54,17 +55,18 @@ void leave_group(Turn& turn, const Call& call, const LeaveGroupRequest& request)
   Group* found = find_group(turn.shard, request.group_id);
   if (const ConsumerGroup* consumer = as_consumer(found)) return leave_consumer_group(turn, call, request, *consumer);
   ClassicGroup* group = as_classic(found);
-  bool has_left = false;
-  for (const auto& leaving : leaving_members(request, call.version)) {
-    const ErrorCode error = group == nullptr ? ErrorCode::unknown_member_id : leave(turn, {found->id, *group}, leaving);
-    auto& answered = response.members.emplace_back();
-    answered.member_id = leaving.member_id;
-    answered.group_instance_id = leaving.group_instance_id;
-    answered.error_code = error;
-    has_left |= error == ErrorCode::none;
+  bool any_removed = false;
+  for (const auto& identity : leaving_members(request, call.version)) {
+    const ErrorCode error =
+        group == nullptr ? ErrorCode::unknown_member_id : leave(turn, {found->id, *group}, identity);
+    auto& member_response = response.members.emplace_back();
+    member_response.member_id = identity.member_id;
+    member_response.group_instance_id = identity.group_instance_id;
+    member_response.error_code = error;
+    any_removed |= error == ErrorCode::none;
   }
-  if (has_left && group->state != ClassicState::empty) rebalance_or_complete(turn, {found->id, *group});
-  reply_when_settled(turn, call, shaped(std::move(response), call.version));
+  if (any_removed && group->state != ClassicState::empty) rebalance_or_complete(turn, {found->id, *group});
+  reply_after_commit(turn, call, to_response_version(std::move(response), call.version));
 }
 
 }  // namespace moldau::groups

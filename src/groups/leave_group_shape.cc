@@ -10,12 +10,12 @@ using protocol::LeaveGroupResponse;
 
 std::vector<LeaveGroupRequest::MemberIdentity> leaving_members(const LeaveGroupRequest& request, int16_t version) {
   if (version >= 3) return request.members;
-  LeaveGroupRequest::MemberIdentity one;
-  one.member_id = request.member_id;
-  return {std::move(one)};
+  LeaveGroupRequest::MemberIdentity identity;
+  identity.member_id = request.member_id;
+  return {std::move(identity)};
 }
 
-LeaveGroupResponse shaped(LeaveGroupResponse response, int16_t version) {
+LeaveGroupResponse to_response_version(LeaveGroupResponse response, int16_t version) {
   if (version >= 3) return response;
   if (response.error_code == ErrorCode::none && !response.members.empty())
     response.error_code = response.members.front().error_code;

@@ -13,6 +13,6 @@ namespace moldau::groups {
 [[nodiscard]] std::vector<protocol::LeaveGroupRequest::MemberIdentity> leaving_members(
     const protocol::LeaveGroupRequest& request, int16_t version);
 // Converts the response to `version`. Before version 3, the member's error becomes the top-level error.
-[[nodiscard]] protocol::LeaveGroupResponse shaped(protocol::LeaveGroupResponse response, int16_t version);
+[[nodiscard]] protocol::LeaveGroupResponse to_response_version(protocol::LeaveGroupResponse response, int16_t version);
 
 }  // namespace moldau::groups

@@ -20,19 +20,19 @@ std::string trimmed(std::string_view text) {
   return std::string(text);
 }
 
-bool names(const std::set<std::string>& filter, std::string_view name) {
+bool passes_filter(const std::set<std::string>& filter, std::string_view name) {
   return filter.empty() || filter.contains(lower_case(name));
 }
 
-ListGroupsResponse::ListedGroup listed(const Group& group) {
-  ListGroupsResponse::ListedGroup one;
-  one.group_id = group.id;
+ListGroupsResponse::ListedGroup to_listed_group(const Group& group) {
+  ListGroupsResponse::ListedGroup entry;
+  entry.group_id = group.id;
   const auto* classic = std::get_if<ClassicGroup>(&group.kind);
-  one.group_type = type_name(type_of(group));
-  one.group_state = state_name(group);
+  entry.group_type = type_name(type_of(group));
+  entry.group_state = state_name(group);
   // For non-classic groups, Kafka reports the group type as the protocol type.
-  one.protocol_type = classic == nullptr ? one.group_type : classic->protocol_type.value_or("");
-  return one;
+  entry.protocol_type = classic == nullptr ? entry.group_type : classic->protocol_type.value_or("");
+  return entry;
 }
 
 }  // namespace
@@ -43,7 +43,7 @@ GroupFilter::GroupFilter(const protocol::ListGroupsRequest& request) {
 }
 
 bool GroupFilter::matches(const ListGroupsResponse::ListedGroup& group) const {
-  return names(states_, group.group_state) && names(types_, group.group_type);
+  return passes_filter(states_, group.group_state) && passes_filter(types_, group.group_type);
 }
 
 void list_groups(Turn& turn, const Call& call, const GroupPage& request) {
@@ -51,7 +51,8 @@ void list_groups(Turn& turn, const Call& call, const GroupPage& request) {
   ListGroupsResponse response;
   auto next = request.after ? groups.upper_bound(*request.after) : groups.begin();
   for (size_t bytes = 0; next != groups.end() && bytes < protocol::list_page_bytes; ++next)
-    if (is_visible(*next->second)) bytes += protocol::memory_bytes(response.groups.emplace_back(listed(*next->second)));
+    if (is_visible(*next->second))
+      bytes += protocol::memory_bytes(response.groups.emplace_back(to_listed_group(*next->second)));
   reply(turn, call.token, std::move(response));
 }
 

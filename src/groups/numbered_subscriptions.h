@@ -9,16 +9,16 @@
 
 namespace moldau::groups {
 
-using TopicNumber = uint32_t;         // index into NumberedSubscriptions::topic_ids
-using SubscriptionNumber = uint32_t;  // index into NumberedSubscriptions::topics_of
+using TopicIndex = uint32_t;         // index into IndexedSubscriptions::topic_ids
+using SubscriptionIndex = uint32_t;  // index into IndexedSubscriptions::topics_by_subscription
 
-struct NumberedSubscriptions {
-  std::vector<Uuid> topic_ids;                      // ascending
-  std::vector<int32_t> partition_counts;            // by topic
-  std::vector<std::vector<TopicNumber>> topics_of;  // sorted topics of each distinct subscription
-  std::vector<SubscriptionNumber> of_member;        // by member, in input order
+struct IndexedSubscriptions {
+  std::vector<Uuid> topic_ids;                                  // ascending
+  std::vector<int32_t> partition_counts;                        // by topic
+  std::vector<std::vector<TopicIndex>> topics_by_subscription;  // sorted topics of each distinct subscription
+  std::vector<SubscriptionIndex> subscription_by_member;        // by member, in input order
 };
 
-[[nodiscard]] NumberedSubscriptions number_subscriptions(const AssignorInput& input);
+[[nodiscard]] IndexedSubscriptions index_subscriptions(const AssignorInput& input);
 
 }  // namespace moldau::groups

@@ -44,13 +44,13 @@ ErrorCode validate(Turn& turn, const Group* group, const OffsetCommitRequest& re
                                        .instance_id = request.group_instance_id,
                                        .epoch = request.generation_id_or_member_epoch,
                                        .partitions = [&] { return partitions_of(request, *turn.shard.image()); },
-                                       .knows_epochs = version >= first_version_with_epochs});
+                                       .supports_member_epoch = version >= first_version_with_epochs});
   return validate_commit(std::get<StreamsGroup>(group->kind),
                          {.member_id = request.member_id,
                           .instance_id = request.group_instance_id,
                           .epoch = request.generation_id_or_member_epoch,
                           .partitions = [&] { return topic_partitions_of(request); },
-                          .knows_epochs = version >= first_version_with_epochs});
+                          .supports_member_epoch = version >= first_version_with_epochs});
 }
 
 // The expiry time requested by the client; -1 if none. Overflow wraps around, as in Java.
@@ -59,7 +59,7 @@ int64_t expiry_of(int64_t now_ms, int64_t retention_ms) {
   return static_cast<int64_t>(static_cast<uint64_t>(now_ms) + static_cast<uint64_t>(retention_ms));
 }
 
-void keep_session(Turn& turn, Group* found, const std::string& member_id) {
+void extend_session(Turn& turn, Group* found, const std::string& member_id) {
   ClassicGroup* group = as_classic(found);
   if (group == nullptr) return;
   if (group->state != ClassicState::stable && group->state != ClassicState::preparing_rebalance) return;
@@ -73,16 +73,16 @@ void keep_session(Turn& turn, Group* found, const std::string& member_id) {
 void offset_commit(Turn& turn, const Call& call, const OffsetCommitRequest& request) {
   Group* group = find_group(turn.shard, request.group_id);
   const ErrorCode error = validate(turn, group, request, call.version);
-  if (error != ErrorCode::none) return reply(turn, call.token, refuse(request, call.version, error));
-  keep_session(turn, group, request.member_id);
+  if (error != ErrorCode::none) return reply(turn, call.token, make_error_response(request, call.version, error));
+  extend_session(turn, group, request.member_id);
 
   OffsetCommitResponse response;
   std::vector<CoordinatorRecord> records =
-      records_of_commit(turn, request, response, expiry_of(turn.now_ms, request.retention_time_ms));
+      make_commit_records(turn, request, response, expiry_of(turn.now_ms, request.retention_time_ms));
   turn.shard.committed_offsets += records.size();
   if (!records.empty()) append(turn, std::move(records));
   if (MOLDAU_MUTANT("commit-answered-before-append")) return reply(turn, call.token, std::move(response));
-  reply_when_settled(turn, call, std::move(response));
+  reply_after_commit(turn, call, std::move(response));
 }
 
 }  // namespace moldau::groups

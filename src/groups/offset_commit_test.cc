@@ -34,14 +34,14 @@ TEST(OffsetCommit, is_visible_to_plain_reads_only_once_committed) {
   simple.commit("t", 0, 1);
   world.hold();
   const auto token = world.send(simple.commit_request("t", 0, 2), 9);
-  EXPECT_FALSE(world.answered(token));
+  EXPECT_FALSE(world.has_response(token));
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
   // A read with require_stable waits for commits in flight.
   const auto stable = world.send(fetch_request("g", "t", {0}, true), 8);
-  EXPECT_FALSE(world.answered(stable));
+  EXPECT_FALSE(world.has_response(stable));
   world.commit();
-  EXPECT_TRUE(world.answered(token));
-  EXPECT_EQ(world.answer<FetchedGroup>(stable).topics[0].partitions[0].committed_offset, 2);
+  EXPECT_TRUE(world.has_response(token));
+  EXPECT_EQ(world.take_response<FetchedGroup>(stable).topics[0].partitions[0].committed_offset, 2);
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
@@ -52,7 +52,7 @@ TEST(OffsetCommit, failed_append_has_no_effect) {
   world.hold();
   const auto lost = world.send(simple.commit_request("t", 0, 2), 9);
   world.fail(ErrorCode::message_too_large);
-  EXPECT_EQ(world.answer<OffsetCommitResponse>(lost).topics[0].partitions[0].error_code,
+  EXPECT_EQ(world.take_response<OffsetCommitResponse>(lost).topics[0].partitions[0].error_code,
             ErrorCode::unknown_server_error);
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
   EXPECT_EQ(committed(world, "g", "t", 0, true), 1);
@@ -67,7 +67,7 @@ TEST(OffsetCommit, failed_append_also_fails_later_commits) {
   const auto second = world.send(simple.commit_request("t", 0, 3), 9);
   const auto third = world.send(other.commit_request("t", 0, 4), 9);
   const auto error_of = [&](ReplyToken token) {
-    return world.answer<OffsetCommitResponse>(token).topics[0].partitions[0].error_code;
+    return world.take_response<OffsetCommitResponse>(token).topics[0].partitions[0].error_code;
   };
   world.fail(ErrorCode::kafka_storage_error);
   EXPECT_EQ(error_of(first), ErrorCode::not_coordinator);
@@ -84,7 +84,7 @@ TEST(OffsetCommit, can_take_effect_after_a_replication_timeout) {
   world.hold();
   const auto token = world.send(simple.commit_request("t", 0, 2), 9);
   world.time_out();
-  EXPECT_EQ(world.answer<OffsetCommitResponse>(token).topics[0].partitions[0].error_code,
+  EXPECT_EQ(world.take_response<OffsetCommitResponse>(token).topics[0].partitions[0].error_code,
             ErrorCode::coordinator_not_available);
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
   world.commit();
@@ -94,7 +94,7 @@ TEST(OffsetCommit, can_take_effect_after_a_replication_timeout) {
 TEST(OffsetCommit, validates_member_id_and_generation) {
   TestWorld world;
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   EXPECT_EQ(a.commit("t", 0, 1), ErrorCode::none);
   Member other = a;
   other.generation = 0;
@@ -120,11 +120,11 @@ TEST(OffsetCommit, unknown_group_error_depends_on_the_version) {
 TEST(OffsetCommit, accepted_in_preparing_rebalance_but_not_in_completing_rebalance) {
   TestWorld world;
   Member a{world}, b{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   b.join();
   EXPECT_EQ(a.commit("t", 0, 1), ErrorCode::none);  // PreparingRebalance: commits of the old generation are still valid
   a.join();
-  a.take_join();
+  a.take_join_response();
   EXPECT_EQ(a.commit("t", 0, 2), ErrorCode::rebalance_in_progress);  // CompletingRebalance
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
 }
@@ -138,7 +138,7 @@ TEST(OffsetCommit, metadata_limit_counts_utf16_code_units) {
   second.partition_index = 1;
   second.committed_metadata = "12345";
   request.topics[0].partitions.push_back(second);
-  const auto response = world.ask<OffsetCommitResponse>(request, 9);
+  const auto response = world.round_trip<OffsetCommitResponse>(request, 9);
   EXPECT_EQ(response.topics[0].partitions[0].error_code, ErrorCode::none);
   EXPECT_EQ(response.topics[0].partitions[1].error_code, ErrorCode::offset_metadata_too_large);
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
@@ -150,7 +150,7 @@ TEST(OffsetCommit, response_includes_topic_name_and_id) {
   Member simple{world};
   auto request = simple.commit_request("t", 0, 1);
   request.topics[0].topic_id = Uuid{1, 2};
-  const auto response = world.ask<OffsetCommitResponse>(request, 10);
+  const auto response = world.round_trip<OffsetCommitResponse>(request, 10);
   EXPECT_EQ(response.topics[0].name, "t");
   EXPECT_EQ(response.topics[0].topic_id, (Uuid{1, 2}));
 }
@@ -163,7 +163,7 @@ TEST(OffsetCommit, keeps_leader_epoch_and_metadata) {
   request.topics[0].partitions[0].committed_metadata = "note";
   world.send(request, 9);
   world.restart();
-  const auto fetched = world.ask<FetchedGroup>(fetch_request("g", "t", {0}), 8).topics[0].partitions[0];
+  const auto fetched = world.round_trip<FetchedGroup>(fetch_request("g", "t", {0}), 8).topics[0].partitions[0];
   EXPECT_EQ(fetched.committed_leader_epoch, 7);
   EXPECT_EQ(fetched.metadata, "note");
 }
@@ -174,7 +174,7 @@ TEST(OffsetCommit, an_extreme_retention_time_is_harmless) {
   auto request = simple.commit_request("t", 0, 1);
   request.retention_time_ms =
       std::numeric_limits<int64_t>::max();  // as in Java, the expiry time overflows into the past
-  EXPECT_EQ(world.ask<OffsetCommitResponse>(request, 2).topics[0].partitions[0].error_code, ErrorCode::none);
+  EXPECT_EQ(world.round_trip<OffsetCommitResponse>(request, 2).topics[0].partitions[0].error_code, ErrorCode::none);
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
   world.advance(600'000);
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
@@ -186,7 +186,7 @@ TEST(OffsetCommit, offsets_are_isolated_between_groups) {
   for (int i = 0; i < 50; ++i) members.push_back(Member{.world = world, .group = "group-" + std::to_string(i)});
   for (Member& member : members) {
     member.session_timeout_ms = 600'000;
-    settle(world, {&member});
+    stabilize(world, {&member});
   }
   for (int i = 0; i < 50; ++i)
     EXPECT_EQ(members[static_cast<std::size_t>(i)].commit("t", i % 3, 1'000 + i), ErrorCode::none);

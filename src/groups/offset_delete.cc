@@ -13,32 +13,32 @@ ErrorCode validate(const Group* group) {
   if (type_of(*group) == GroupType::share) return ErrorCode::group_id_not_found;
   const auto* classic = std::get_if<ClassicGroup>(&group->kind);
   // The coordinator cannot parse the subscriptions of a classic group with a non-consumer protocol type.
-  const bool is_knowable =
+  const bool has_known_subscriptions =
       classic == nullptr || classic->state == ClassicState::empty || uses_consumer_protocol(*classic);
-  return is_knowable ? ErrorCode::none : ErrorCode::non_empty_group;
+  return has_known_subscriptions ? ErrorCode::none : ErrorCode::non_empty_group;
 }
 
 }  // namespace
 
 void offset_delete(Turn& turn, const Call& call, const protocol::OffsetDeleteRequest& request) {
   if (request.group_id.empty()) {
-    return reply(turn, call.token, refuse(request, call.version, ErrorCode::invalid_group_id));
+    return reply(turn, call.token, make_error_response(request, call.version, ErrorCode::invalid_group_id));
   }
   const Group* group = find_group(turn.shard, request.group_id);
   const ErrorCode error = validate(group);
-  if (error != ErrorCode::none) return reply(turn, call.token, refuse(request, call.version, error));
+  if (error != ErrorCode::none) return reply(turn, call.token, make_error_response(request, call.version, error));
 
   protocol::OffsetDeleteResponse response;
   std::vector<CoordinatorRecord> records;
   for (const auto& topic : request.topics) {
     const bool is_subscribed_topic = is_subscribed(*group, topic.name);
-    auto& answered = response.topics.emplace_back();
-    answered.name = topic.name;
+    auto& topic_response = response.topics.emplace_back();
+    topic_response.name = topic.name;
     for (const auto& partition : topic.partitions) {
-      auto& one = answered.partitions.emplace_back();
-      one.partition_index = partition.partition_index;
+      auto& partition_response = topic_response.partitions.emplace_back();
+      partition_response.partition_index = partition.partition_index;
       if (is_subscribed_topic) {
-        one.error_code = ErrorCode::group_subscribed_to_topic;
+        partition_response.error_code = ErrorCode::group_subscribed_to_topic;
         continue;
       }
       const OffsetEntry* entry = turn.shard.offsets.find(request.group_id, topic.name, partition.partition_index);
@@ -49,7 +49,7 @@ void offset_delete(Turn& turn, const Call& call, const protocol::OffsetDeleteReq
     }
   }
   if (!records.empty()) append(turn, std::move(records));
-  reply_when_settled(turn, call, std::move(response));
+  reply_after_commit(turn, call, std::move(response));
 }
 
 }  // namespace moldau::groups

@@ -11,18 +11,18 @@ std::vector<OffsetFetchGroup> offset_fetch_groups(const protocol::OffsetFetchReq
     for (const auto& group : request.groups) groups.push_back({group, request.require_stable});
     return groups;
   }
-  OffsetFetchGroup& only = groups.emplace_back();
-  only.require_stable = request.require_stable;
-  only.group.group_id = request.group_id;
-  only.group.topics.reset();
+  OffsetFetchGroup& single_group = groups.emplace_back();
+  single_group.require_stable = request.require_stable;
+  single_group.group.group_id = request.group_id;
+  single_group.group.topics.reset();
   if (!request.topics) return groups;
   for (const auto& topic : *request.topics) {
-    if (!only.group.topics) only.group.topics.emplace();
-    auto& named = only.group.topics->emplace_back();
-    named.name = topic.name;
-    named.partition_indexes = topic.partition_indexes;
+    if (!single_group.group.topics) single_group.group.topics.emplace();
+    auto& topic_entry = single_group.group.topics->emplace_back();
+    topic_entry.name = topic.name;
+    topic_entry.partition_indexes = topic.partition_indexes;
   }
-  if (!only.group.topics) only.group.topics.emplace();
+  if (!single_group.group.topics) single_group.group.topics.emplace();
   return groups;
 }
 
@@ -37,15 +37,15 @@ protocol::OffsetFetchResponse offset_fetch_response(
   auto& group = groups.front();
   if (version >= 2) response.error_code = group.error_code;
   for (auto& topic : group.topics) {
-    auto& named = response.topics.emplace_back();
-    named.name = std::move(topic.name);
+    auto& topic_entry = response.topics.emplace_back();
+    topic_entry.name = std::move(topic.name);
     for (auto& partition : topic.partitions) {
-      auto& one = named.partitions.emplace_back();
-      one.partition_index = partition.partition_index;
-      one.committed_offset = partition.committed_offset;
-      one.committed_leader_epoch = partition.committed_leader_epoch;
-      one.metadata = std::move(partition.metadata);
-      one.error_code = partition.error_code;
+      auto& partition_response = topic_entry.partitions.emplace_back();
+      partition_response.partition_index = partition.partition_index;
+      partition_response.committed_offset = partition.committed_offset;
+      partition_response.committed_leader_epoch = partition.committed_leader_epoch;
+      partition_response.metadata = std::move(partition.metadata);
+      partition_response.error_code = partition.error_code;
     }
   }
   return response;

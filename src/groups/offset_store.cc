@@ -15,10 +15,10 @@ OffsetEntry& OffsetStore::entry(const OffsetKey& key) { return offsets_[key.grou
 
 void OffsetStore::set_latest(OffsetEntry& entry, std::optional<CommittedOffset> value, AppendId append) {
   count_ += (value ? uint64_t{1} : 0) - (entry.latest ? 1 : 0);
-  auto before = std::exchange(entry.latest, std::move(value));
+  auto previous = std::exchange(entry.latest, std::move(value));
   // If an append changes a key twice, keep the value from before the append.
-  if (append != 0 && (entry.before.empty() || entry.before.back().append != append)) {
-    entry.before.push_back({append, std::move(before)});
+  if (append != 0 && (entry.undo_log.empty() || entry.undo_log.back().append != append)) {
+    entry.undo_log.push_back({append, std::move(previous)});
   }
 }
 
@@ -28,7 +28,7 @@ void OffsetStore::drop_if_empty(const OffsetKey& key) {
   const auto topic = group->second.find(key.topic);
   if (topic == group->second.end()) return;
   const auto partition = topic->second.find(key.partition);
-  if (partition == topic->second.end() || partition->second.latest || !partition->second.before.empty()) return;
+  if (partition == topic->second.end() || partition->second.latest || !partition->second.undo_log.empty()) return;
   topic->second.erase(partition);
   if (topic->second.empty()) group->second.erase(topic);
   if (group->second.empty()) offsets_.erase(group);
@@ -38,107 +38,109 @@ void OffsetStore::put(const OffsetKey& key, CommittedOffset offset, AppendId app
   set_latest(entry(key), std::move(offset), append);
 }
 
-PendingBefore OffsetStore::put_pending(const OffsetKey& key, CommittedOffset offset, int64_t producer_id) {
-  PendingBefore before{key, producer_id, take_pending(key, producer_id)};
+PendingOffsetUndo OffsetStore::put_pending(const OffsetKey& key, CommittedOffset offset, int64_t producer_id) {
+  PendingOffsetUndo undo{key, producer_id, take_pending(key, producer_id)};
   pending_[producer_id][key] = std::move(offset);
-  open_[key].insert(producer_id);
-  return before;
+  pending_producers_[key].insert(producer_id);
+  return undo;
 }
 
 std::optional<CommittedOffset> OffsetStore::take_pending(const OffsetKey& key, int64_t producer_id) {
-  const auto of_producer = pending_.find(producer_id);
-  if (of_producer == pending_.end()) return std::nullopt;
-  auto taken = of_producer->second.extract(key);
-  if (taken.empty()) return std::nullopt;
-  if (of_producer->second.empty()) pending_.erase(of_producer);
-  const auto open = open_.find(key);
-  open->second.erase(producer_id);
-  if (open->second.empty()) open_.erase(open);
-  return std::move(taken.mapped());
+  const auto producer_offsets = pending_.find(producer_id);
+  if (producer_offsets == pending_.end()) return std::nullopt;
+  auto node = producer_offsets->second.extract(key);
+  if (node.empty()) return std::nullopt;
+  if (producer_offsets->second.empty()) pending_.erase(producer_offsets);
+  const auto it = pending_producers_.find(key);
+  it->second.erase(producer_id);
+  if (it->second.empty()) pending_producers_.erase(it);
+  return std::move(node.mapped());
 }
 
-std::vector<PendingBefore> OffsetStore::remove(const OffsetKey& key, AppendId append) {
+std::vector<PendingOffsetUndo> OffsetStore::remove(const OffsetKey& key, AppendId append) {
   if (find(key.group, key.topic, key.partition) != nullptr) {
     set_latest(entry(key), std::nullopt, append);
     drop_if_empty(key);
   }
-  std::vector<PendingBefore> dropped;
-  for (auto open = open_.find(key); open != open_.end(); open = open_.find(key)) {
-    const int64_t producer_id = *open->second.begin();
+  std::vector<PendingOffsetUndo> dropped;
+  for (auto it = pending_producers_.find(key); it != pending_producers_.end(); it = pending_producers_.find(key)) {
+    const int64_t producer_id = *it->second.begin();
     dropped.push_back({key, producer_id, take_pending(key, producer_id)});
   }
   return dropped;
 }
 
-std::vector<PendingBefore> OffsetStore::end_transaction(int64_t producer_id) {
-  std::vector<PendingBefore> ended;
-  for (auto open = pending_.find(producer_id); open != pending_.end(); open = pending_.find(producer_id)) {
-    const OffsetKey key = open->second.begin()->first;
-    ended.push_back({key, producer_id, take_pending(key, producer_id)});
+std::vector<PendingOffsetUndo> OffsetStore::end_transaction(int64_t producer_id) {
+  std::vector<PendingOffsetUndo> removed;
+  for (auto it = pending_.find(producer_id); it != pending_.end(); it = pending_.find(producer_id)) {
+    const OffsetKey key = it->second.begin()->first;
+    removed.push_back({key, producer_id, take_pending(key, producer_id)});
   }
-  return ended;
+  return removed;
 }
 
-void OffsetStore::restore(PendingBefore before) {
-  if (before.offset)
-    put_pending(before.key, std::move(*before.offset), before.producer_id);
+void OffsetStore::restore(PendingOffsetUndo undo) {
+  if (undo.offset)
+    put_pending(undo.key, std::move(*undo.offset), undo.producer_id);
   else
-    take_pending(before.key, before.producer_id);
+    take_pending(undo.key, undo.producer_id);
 }
 
-void OffsetStore::settle(const OffsetKey& key, AppendId append) {
+void OffsetStore::confirm(const OffsetKey& key, AppendId append) {
   if (find(key.group, key.topic, key.partition) == nullptr) return;
-  std::erase_if(entry(key).before, [&](const OffsetEntry::Before& one) { return one.append == append; });
+  std::erase_if(entry(key).undo_log, [&](const OffsetEntry::Undo& undo) { return undo.append == append; });
   drop_if_empty(key);
 }
 
 void OffsetStore::revert(const OffsetKey& key, AppendId append) {
   if (find(key.group, key.topic, key.partition) == nullptr) return;
-  OffsetEntry& at = entry(key);
-  if (at.before.empty() || at.before.back().append != append) return;  // duplicate key, already reverted
-  count_ += (at.before.back().value ? uint64_t{1} : 0) - (at.latest ? 1 : 0);
-  at.latest = std::move(at.before.back().value);
-  at.before.pop_back();
+  OffsetEntry& offset_entry = entry(key);
+  if (offset_entry.undo_log.empty() || offset_entry.undo_log.back().append != append)
+    return;  // duplicate key, already reverted
+  count_ += (offset_entry.undo_log.back().value ? uint64_t{1} : 0) - (offset_entry.latest ? 1 : 0);
+  offset_entry.latest = std::move(offset_entry.undo_log.back().value);
+  offset_entry.undo_log.pop_back();
   drop_if_empty(key);
 }
 
-const TopicOffsets* OffsetStore::of_group(std::string_view group) const {
-  const auto at = offsets_.find(group);
-  return at == offsets_.end() ? nullptr : &at->second;
+const TopicOffsets* OffsetStore::group_offsets(std::string_view group) const {
+  const auto it = offsets_.find(group);
+  return it == offsets_.end() ? nullptr : &it->second;
 }
 
 const OffsetEntry* OffsetStore::find(std::string_view group, std::string_view topic, int32_t partition) const {
-  const TopicOffsets* topics = of_group(group);
+  const TopicOffsets* topics = group_offsets(group);
   if (topics == nullptr) return nullptr;
-  const auto at = topics->find(topic);
-  if (at == topics->end()) return nullptr;
-  const auto found = at->second.find(partition);
-  return found == at->second.end() ? nullptr : &found->second;
+  const auto it = topics->find(topic);
+  if (it == topics->end()) return nullptr;
+  const auto found = it->second.find(partition);
+  return found == it->second.end() ? nullptr : &found->second;
 }
 
 bool OffsetStore::has_pending(std::string_view group, std::string_view topic, int32_t partition) const {
-  if (open_.empty()) return false;
-  return open_.contains(OffsetKey{std::string(group), std::string(topic), partition});
+  if (pending_producers_.empty()) return false;
+  return pending_producers_.contains(OffsetKey{std::string(group), std::string(topic), partition});
 }
 
 bool OffsetStore::has_pending(std::string_view group) const {
-  const auto at = open_.lower_bound(first_key_of(group));
-  return at != open_.end() && at->first.group == group;
+  const auto it = pending_producers_.lower_bound(first_key_of(group));
+  return it != pending_producers_.end() && it->first.group == group;
 }
 
-std::vector<OffsetKey> OffsetStore::pending_of_group(std::string_view group) const {
+std::vector<OffsetKey> OffsetStore::pending_keys(std::string_view group) const {
   std::vector<OffsetKey> keys;
-  for (auto at = open_.lower_bound(first_key_of(group)); at != open_.end() && at->first.group == group; ++at) {
-    keys.push_back(at->first);
+  for (auto it = pending_producers_.lower_bound(first_key_of(group));
+       it != pending_producers_.end() && it->first.group == group; ++it) {
+    keys.push_back(it->first);
   }
   return keys;
 }
 
 bool OffsetStore::has_latest(std::string_view group) const {
-  const TopicOffsets* topics = of_group(group);
+  const TopicOffsets* topics = group_offsets(group);
   if (topics == nullptr) return false;
   return std::ranges::any_of(*topics, [](const auto& topic) {
-    return std::ranges::any_of(topic.second, [](const auto& one) { return one.second.latest.has_value(); });
+    return std::ranges::any_of(topic.second, [](const auto& partition) { return partition.second.latest.has_value(); });
   });
 }
 

@@ -27,20 +27,20 @@ struct OffsetKey {
 
 // An offset and its undo history: the value before each in-flight append, oldest first.
 struct OffsetEntry {
-  struct Before {
+  struct Undo {
     AppendId append = 0;
     std::optional<CommittedOffset> value;
   };
   std::optional<CommittedOffset> latest;
-  std::vector<Before> before;
+  std::vector<Undo> undo_log;
 
   [[nodiscard]] const std::optional<CommittedOffset>& committed() const {
-    return before.empty() ? latest : before.front().value;
+    return undo_log.empty() ? latest : undo_log.front().value;
   }
 };
 
 // The previous value of a pending offset, or null if there was none. Restored if the append that changed it fails.
-struct PendingBefore {
+struct PendingOffsetUndo {
   OffsetKey key;
   int64_t producer_id = -1;
   std::optional<CommittedOffset> offset;
@@ -53,25 +53,25 @@ class OffsetStore {
  public:
   // Applies an offset commit record. `append` is 0 if the record is already committed.
   void put(const OffsetKey& key, CommittedOffset offset, AppendId append);
-  PendingBefore put_pending(const OffsetKey& key, CommittedOffset offset, int64_t producer_id);
+  PendingOffsetUndo put_pending(const OffsetKey& key, CommittedOffset offset, int64_t producer_id);
   // Applies a tombstone. Also removes and returns the pending offsets of this partition.
-  std::vector<PendingBefore> remove(const OffsetKey& key, AppendId append);
+  std::vector<PendingOffsetUndo> remove(const OffsetKey& key, AppendId append);
   // Removes and returns the pending offsets of a producer.
-  std::vector<PendingBefore> end_transaction(int64_t producer_id);
+  std::vector<PendingOffsetUndo> end_transaction(int64_t producer_id);
 
   // Call one of these for each key of an append: confirm() when it commits, or revert() when it has failed and all
   // later appends have been reverted.
-  void settle(const OffsetKey& key, AppendId append);
+  void confirm(const OffsetKey& key, AppendId append);
   void revert(const OffsetKey& key, AppendId append);
   // Undoes a change to a pending offset. Changes must be undone newest first.
-  void restore(PendingBefore before);
+  void restore(PendingOffsetUndo undo);
 
   // Null if the group has no offsets. Entries may lack a latest value.
-  [[nodiscard]] const TopicOffsets* of_group(std::string_view group) const;
+  [[nodiscard]] const TopicOffsets* group_offsets(std::string_view group) const;
   [[nodiscard]] const OffsetEntry* find(std::string_view group, std::string_view topic, int32_t partition) const;
   [[nodiscard]] bool has_pending(std::string_view group, std::string_view topic, int32_t partition) const;
   [[nodiscard]] bool has_pending(std::string_view group) const;
-  [[nodiscard]] std::vector<OffsetKey> pending_of_group(std::string_view group) const;
+  [[nodiscard]] std::vector<OffsetKey> pending_keys(std::string_view group) const;
   [[nodiscard]] bool has_latest(std::string_view group) const;
   [[nodiscard]] const std::map<std::string, TopicOffsets, std::less<>>& all() const { return offsets_; }
   [[nodiscard]] const std::map<int64_t, std::map<OffsetKey, CommittedOffset>>& pending() const { return pending_; }
@@ -85,7 +85,7 @@ class OffsetStore {
 
   std::map<std::string, TopicOffsets, std::less<>> offsets_;
   std::map<int64_t, std::map<OffsetKey, CommittedOffset>> pending_;  // by producer id
-  std::map<OffsetKey, std::set<int64_t>> open_;                      // producers with a pending offset for this key
+  std::map<OffsetKey, std::set<int64_t>> pending_producers_;         // producers with a pending offset for this key
   uint64_t count_ = 0;                                               // number of entries with a latest value
 };
 

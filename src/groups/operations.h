@@ -25,15 +25,15 @@ void share_heartbeat(Turn& turn, const Call& call, const protocol::ShareGroupHea
 void describe_share_groups(Turn& turn, const Call& call, const protocol::ShareGroupDescribeRequest& request);
 void streams_heartbeat(Turn& turn, const Call& call, const protocol::StreamsGroupHeartbeatRequest& request);
 void describe_streams_groups(Turn& turn, const Call& call, const protocol::StreamsGroupDescribeRequest& request);
-void shared_topics(Turn& turn, const Call& call, const SharedTopicsRequest& request);
+void share_group_topics(Turn& turn, const Call& call, const ShareGroupTopicsRequest& request);
 void end_transaction(Turn& turn, const Call& call, const protocol::TransactionMarker& marker);
 
 void restart_share_sessions(Turn& turn, const std::string& group_id, const ShareGroup& group);
 void share_session_expired(Turn& turn, const std::string& group_id, const std::string& member_id);
 void restart_streams_sessions(Turn& turn, const std::string& group_id, const StreamsGroup& group);
 // Removes a member whose session expired or that did not revoke its tasks within the rebalance timeout.
-void streams_deadline_passed(Turn& turn, const DeadlineKey& key);
-void note_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions);
+void on_streams_timeout(Turn& turn, const DeadlineKey& key);
+void on_share_state_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions);
 
 // Deletes expired offsets, and groups that have none left (KIP-211).
 void expire_offsets(Turn& turn);
@@ -41,11 +41,11 @@ void schedule_expiry(Turn& turn);
 void delete_topics(Turn& turn, std::span<const DeletedTopic> topics);
 
 // The possible outcomes of an append.
-void settle_append(Turn& turn, AppendId id);
+void commit_append(Turn& turn, AppendId id);
 void revert_appends(Turn& turn, AppendId first, ErrorCode error);  // `first` and all later appends
 void time_out_append(Turn& turn, AppendId id);
 // Called when the append that persists a static member's new id commits or fails.
-void finish_static_replacement(Turn& turn, StaticMemberReplaced& replaced, ErrorCode error);
+void finish_static_replacement(Turn& turn, StaticMemberReplacement& replaced, ErrorCode error);
 
 // Whether the group's creation is committed, so that readers may see it.
 [[nodiscard]] inline bool is_visible(const Group& group) { return group.created_by == 0; }

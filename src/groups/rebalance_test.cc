@@ -42,13 +42,13 @@ TEST(InitialRebalance, completes_immediately_with_zero_delay) {
 TEST(Rebalance, ends_as_soon_as_all_members_have_rejoined) {
   TestWorld world;
   Member a{world}, b{world}, c{world};
-  settle(world, {&a, &b});
+  stabilize(world, {&a, &b});
   c.join();
   a.join();
   EXPECT_FALSE(c.joined());
   b.join();
   EXPECT_TRUE(a.joined() && b.joined() && c.joined());
-  EXPECT_EQ(a.take_join().members.size(), 3u);
+  EXPECT_EQ(a.take_join_response().members.size(), 3u);
 }
 
 TEST(Rebalance, removes_members_that_do_not_rejoin_within_the_max_rebalance_timeout) {
@@ -56,7 +56,7 @@ TEST(Rebalance, removes_members_that_do_not_rejoin_within_the_max_rebalance_time
   Member a{world}, b{world}, c{world};
   a.rebalance_timeout_ms = 20'000;
   b.rebalance_timeout_ms = 30'000;  // max.poll.interval.ms; b is stuck in its poll loop and only heartbeats
-  settle(world, {&a, &b});
+  stabilize(world, {&a, &b});
   c.rebalance_timeout_ms = 5'000;
   c.join();
   a.join();
@@ -66,43 +66,43 @@ TEST(Rebalance, removes_members_that_do_not_rejoin_within_the_max_rebalance_time
   }
   EXPECT_FALSE(a.joined());
   world.advance(1'000);
-  EXPECT_EQ(a.take_join().members.size(), 2u);
+  EXPECT_EQ(a.take_join_response().members.size(), 2u);
   EXPECT_EQ(b.heartbeat(), ErrorCode::unknown_member_id);
   b.join();
-  EXPECT_EQ(b.take_join().error_code, ErrorCode::unknown_member_id);
+  EXPECT_EQ(b.take_join_response().error_code, ErrorCode::unknown_member_id);
 }
 
 TEST(Rebalance, the_first_member_to_rejoin_replaces_a_missing_leader) {
   TestWorld world;
   Member a{world}, b{world}, c{world};
-  settle(world, {&a, &b});
+  stabilize(world, {&a, &b});
   c.join();
   b.join();
   for (int i = 0; i < 12; ++i) {
     world.advance(5'000);
     a.heartbeat();
   }
-  EXPECT_EQ(c.take_join().leader, b.id);
-  EXPECT_EQ(b.take_join().members.size(), 2u);
+  EXPECT_EQ(c.take_join_response().leader, b.id);
+  EXPECT_EQ(b.take_join_response().members.size(), 2u);
 }
 
 TEST(Session, a_member_without_heartbeats_is_removed_and_the_others_rebalance) {
   TestWorld world;
   Member a{world}, b{world};
-  settle(world, {&a, &b});
+  stabilize(world, {&a, &b});
   world.advance(9'000);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   world.advance(1'000);
   EXPECT_EQ(b.heartbeat(), ErrorCode::unknown_member_id);
   EXPECT_EQ(a.heartbeat(), ErrorCode::rebalance_in_progress);
   a.join();
-  EXPECT_EQ(a.take_join().members.size(), 1u);
+  EXPECT_EQ(a.take_join_response().members.size(), 1u);
 }
 
 TEST(Session, a_commit_extends_the_session) {
   TestWorld world;
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   for (int i = 0; i < 5; ++i) {
     world.advance(9'000);
     EXPECT_EQ(a.commit("t", 0, i), ErrorCode::none);
@@ -114,7 +114,7 @@ TEST(Session, member_with_a_parked_join_needs_no_heartbeats) {
   TestWorld world;
   Member a{world}, b{world};
   a.rebalance_timeout_ms = b.rebalance_timeout_ms = 60'000;
-  settle(world, {&a, &b});
+  stabilize(world, {&a, &b});
   a.join();
   for (int i = 0; i < 5; ++i) {
     world.advance(9'000);
@@ -122,14 +122,14 @@ TEST(Session, member_with_a_parked_join_needs_no_heartbeats) {
   }
   EXPECT_FALSE(a.joined());
   b.join();
-  EXPECT_EQ(a.take_join().error_code, ErrorCode::none);
+  EXPECT_EQ(a.take_join_response().error_code, ErrorCode::none);
 }
 
 TEST(Session, a_new_member_that_disappears_while_waiting_is_removed_after_five_minutes) {
   TestWorld world;
   Member a{world}, b{world};
   a.rebalance_timeout_ms = b.rebalance_timeout_ms = 1'000'000;
-  settle(world, {&a});
+  stabilize(world, {&a});
   b.join();
   for (int i = 0; i < 299; ++i) {
     world.advance(1'000);
@@ -138,7 +138,7 @@ TEST(Session, a_new_member_that_disappears_while_waiting_is_removed_after_five_m
   EXPECT_EQ(world.shard().stats().members, 2u);
   world.advance(1'000);
   EXPECT_EQ(world.shard().stats().members, 1u);
-  EXPECT_EQ(b.take_join().error_code, ErrorCode::unknown_member_id);
+  EXPECT_EQ(b.take_join_response().error_code, ErrorCode::unknown_member_id);
 }
 
 TEST(Sync, removes_members_that_do_not_sync_within_the_rebalance_timeout) {
@@ -148,49 +148,50 @@ TEST(Sync, removes_members_that_do_not_sync_within_the_rebalance_timeout) {
   a.join();
   b.join();
   while (!a.joined()) world.advance(500);
-  a.take_join();
-  b.take_join();
+  a.take_join_response();
+  b.take_join_response();
   b.sync();  // the leader never syncs, though it is alive
   for (int i = 0; i < 14; ++i) {
     world.advance(1'000);
     EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   }
   world.advance(1'000);
-  EXPECT_EQ(b.take_sync().error_code, ErrorCode::rebalance_in_progress);
+  EXPECT_EQ(b.take_sync_response().error_code, ErrorCode::rebalance_in_progress);
   EXPECT_EQ(a.heartbeat(), ErrorCode::unknown_member_id);
   b.join();
-  EXPECT_EQ(b.take_join().leader, b.id);
+  EXPECT_EQ(b.take_join_response().leader, b.id);
 }
 
 TEST(Rebalance, the_last_member_leaving_empties_the_group) {
   TestWorld world;
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   world.advance(10'000);  // the session expires
   const auto stats = world.shard().stats();
   EXPECT_EQ(stats.members, 0u);
   EXPECT_TRUE(stats.groups.contains({"classic", "Empty"}));
   EXPECT_NE(world.shard().durable_state().find("classic Empty generation 2"), std::string::npos);
   Member b{world};
-  settle(world, {&b});
+  stabilize(world, {&b});
   EXPECT_EQ(b.generation, 3);
 }
 
 TEST(Rebalance, a_group_rebalances_when_a_member_joins_and_when_one_dies) {
   TestWorld world;
   Member a{world}, b{world}, c{world}, d{world};
-  settle(world, {&a, &b, &c});
+  stabilize(world, {&a, &b, &c});
   d.join();
   for (Member* member : {&a, &b, &c}) member->join();
-  for (Member* member : {&a, &b, &c, &d}) member->take_join();
+  for (Member* member : {&a, &b, &c, &d}) member->take_join_response();
   for (Member* member : {&a, &b, &c, &d}) member->sync();
-  for (Member* member : {&a, &b, &c, &d}) EXPECT_EQ(as_text(member->take_sync().assignment), "parts of " + member->id);
+  for (Member* member : {&a, &b, &c, &d})
+    EXPECT_EQ(as_text(member->take_sync_response().assignment), "parts of " + member->id);
   world.advance(6'000);
   for (Member* member : {&a, &b, &d}) EXPECT_EQ(member->heartbeat(), ErrorCode::none);
   world.advance(4'000);  // c is dead
   for (Member* member : {&a, &b, &d}) EXPECT_EQ(member->heartbeat(), ErrorCode::rebalance_in_progress);
   for (Member* member : {&a, &b, &d}) member->join();
-  EXPECT_EQ(a.take_join().members.size(), 3u);
+  EXPECT_EQ(a.take_join_response().members.size(), 3u);
 }
 
 }  // namespace

@@ -12,7 +12,7 @@
 
 namespace moldau::groups {
 
-struct Reconciliation {
+struct ReconciliationContext {
   const ConsumerGroup& group;
   const Partitions& target;  // this member's target assignment
   int32_t target_epoch = 0;
@@ -24,6 +24,7 @@ struct Reconciliation {
 
 // Returns the member's next state, which is unchanged if it must wait. Fails with FENCED_MEMBER_EPOCH if the member is
 // in an unknown state, written by a newer release, and may still own partitions.
-[[nodiscard]] result<ConsumerMember, ErrorCode> reconcile(const ConsumerMember& member, const Reconciliation& towards);
+[[nodiscard]] result<ConsumerMember, ErrorCode> reconcile(const ConsumerMember& member,
+                                                          const ReconciliationContext& context);
 
 }  // namespace moldau::groups

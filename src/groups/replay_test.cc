@@ -11,7 +11,7 @@ namespace {
 TEST(Restart, restores_a_stable_group) {
   TestWorld world;
   Member a{world}, b{world};
-  settle(world, {&a, &b});
+  stabilize(world, {&a, &b});
   a.commit("t", 0, 7);
   const std::string before = world.shard().durable_state();
   world.restart();
@@ -20,13 +20,13 @@ TEST(Restart, restores_a_stable_group) {
   EXPECT_EQ(b.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.commit("t", 0, 8), ErrorCode::none);
   b.sync();
-  EXPECT_EQ(as_text(b.take_sync().assignment), "parts of " + b.id);
+  EXPECT_EQ(as_text(b.take_sync_response().assignment), "parts of " + b.id);
 }
 
 TEST(Restart, resets_all_session_timers) {
   TestWorld world;
   Member a{world}, b{world};
-  settle(world, {&a, &b});
+  stabilize(world, {&a, &b});
   world.advance(9'999);
   world.restart();
   world.advance(9'999);
@@ -38,29 +38,29 @@ TEST(Restart, resets_all_session_timers) {
 TEST(Restart, during_a_rebalance_restores_the_previous_generation) {
   TestWorld world;
   Member a{world}, b{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   b.join();
   a.join();
-  a.take_join();
-  b.take_join();
+  a.take_join_response();
+  b.take_join_response();
   world.restart();
   EXPECT_EQ(a.heartbeat(), ErrorCode::illegal_generation);
   EXPECT_EQ(b.heartbeat(), ErrorCode::unknown_member_id);
   a.join();
-  EXPECT_EQ(a.take_join().generation_id, 2);
+  EXPECT_EQ(a.take_join_response().generation_id, 2);
 }
 
 TEST(Restart, a_group_larger_than_the_limit_rebalances) {
   TestWorld big;
   Member a{big}, b{big}, c{big};
-  settle(big, {&a, &b, &c});
+  stabilize(big, {&a, &b, &c});
   TestWorld world(GroupConfig{.max_group_size = 2});
   world.log = big.log;
   world.restart();
-  Member again{world};
-  again.id = a.id;
-  again.generation = a.generation;
-  EXPECT_EQ(again.heartbeat(), ErrorCode::rebalance_in_progress);
+  Member restored{world};
+  restored.id = a.id;
+  restored.generation = a.generation;
+  EXPECT_EQ(restored.heartbeat(), ErrorCode::rebalance_in_progress);
 }
 
 // Loads a record written by Apache Kafka 4.3.1; key and value are hexadecimal.
@@ -192,8 +192,8 @@ TEST(Replay, transactional_offsets_take_effect_with_the_commit_marker) {
   EXPECT_EQ(fetch(3, false).committed_offset, 41);
   EXPECT_EQ(fetch(3, true).error_code, ErrorCode::unstable_offset_commit);
   EXPECT_EQ(fetch(3, true).committed_offset, -1);
-  const Output ended = shard.step({.token = 2, .version = 1}, marker(300, true), 0);
-  (void)shard.on_committed(ended.appends.at(0).id, 0);
+  const Output marker_output = shard.step({.token = 2, .version = 1}, marker(300, true), 0);
+  (void)shard.on_committed(marker_output.appends.at(0).id, 0);
   EXPECT_EQ(fetch(3, true).committed_offset, 41);
 }
 
@@ -210,11 +210,11 @@ TEST(Replay, a_tombstone_drops_pending_offsets_too) {
   world.hold();
   const auto first = world.send(request, 0);
   world.fail(ErrorCode::kafka_storage_error);
-  EXPECT_EQ(world.answer<OffsetDeleteResponse>(first).error_code, ErrorCode::not_coordinator);
+  EXPECT_EQ(world.take_response<OffsetDeleteResponse>(first).error_code, ErrorCode::not_coordinator);
   EXPECT_NE(world.shard().durable_state().find("pending(100)"), std::string::npos);
   const auto second = world.send(request, 0);
   world.commit();
-  EXPECT_EQ(world.answer<OffsetDeleteResponse>(second).error_code, ErrorCode::none);
+  EXPECT_EQ(world.take_response<OffsetDeleteResponse>(second).error_code, ErrorCode::none);
   EXPECT_EQ(world.shard().durable_state().find("pending(100)"), std::string::npos);
   world.release();
   EXPECT_EQ(end_transaction(world, 100, true), ErrorCode::none);
@@ -231,10 +231,10 @@ TEST(Replay, reads_wait_until_offsets_above_the_high_watermark_are_committed) {
   world.restart(1);
   const auto first = world.send(fetch_request("g", "t", {0}), 8);
   const auto second = world.send(fetch_request("new", "t", {0}), 8);
-  EXPECT_FALSE(world.answered(first));
+  EXPECT_FALSE(world.has_response(first));
   world.commit_loaded();
-  EXPECT_EQ(world.answer<FetchedGroup>(first).topics[0].partitions[0].committed_offset, 2);
-  EXPECT_EQ(world.answer<FetchedGroup>(second).topics[0].partitions[0].committed_offset, 3);
+  EXPECT_EQ(world.take_response<FetchedGroup>(first).topics[0].partitions[0].committed_offset, 2);
+  EXPECT_EQ(world.take_response<FetchedGroup>(second).topics[0].partitions[0].committed_offset, 3);
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
@@ -245,9 +245,9 @@ TEST(Replay, reads_return_the_latest_offset_after_a_replication_timeout) {
   simple.commit("t", 0, 1);
   simple.commit("t", 0, 2);
   world.restart(1);
-  const auto waiting = world.send(fetch_request("g", "t", {0}), 8);
+  const auto token = world.send(fetch_request("g", "t", {0}), 8);
   world.time_out_loaded();
-  EXPECT_EQ(world.answer<FetchedGroup>(waiting).error_code, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(world.take_response<FetchedGroup>(token).error_code, ErrorCode::coordinator_not_available);
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
   world.commit_loaded();
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
@@ -256,24 +256,24 @@ TEST(Replay, reads_return_the_latest_offset_after_a_replication_timeout) {
 TEST(Replay, group_above_the_high_watermark_is_served_immediately) {
   TestWorld world;
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   world.restart(0);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
-  EXPECT_EQ(world.ask<protocol::ListGroupsResponse>(GroupPage{}, 5).groups.size(), 1u);
+  EXPECT_EQ(world.round_trip<protocol::ListGroupsResponse>(GroupPage{}, 5).groups.size(), 1u);
 }
 
 TEST(Replay, an_assignment_above_the_high_watermark_waits_until_it_is_committed) {
   TestWorld world;
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   world.restart(0);
-  const auto waiting = world.send(a.sync_request(), 5);
-  EXPECT_FALSE(world.answered(waiting));
+  const auto token = world.send(a.sync_request(), 5);
+  EXPECT_FALSE(world.has_response(token));
   world.commit_loaded();
-  EXPECT_EQ(world.answer<SyncGroupResponse>(waiting).error_code, ErrorCode::none);
+  EXPECT_EQ(world.take_response<SyncGroupResponse>(token).error_code, ErrorCode::none);
   world.restart(0);
   world.time_out_loaded();
-  EXPECT_EQ(world.ask<SyncGroupResponse>(a.sync_request(), 5).error_code, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(world.round_trip<SyncGroupResponse>(a.sync_request(), 5).error_code, ErrorCode::coordinator_not_available);
 }
 
 // Loads a streams group (KIP-1071) written by Apache Kafka 4.4. Member "a" has tasks 0_2, 1_1 and 1_2 pending
@@ -307,31 +307,32 @@ TEST(LoadedStreamsGroup, resumes_a_reconciliation_started_by_kafka) {
   request.group_id = "g";
   request.member_id = "a";
   request.member_epoch = 3;
-  EXPECT_EQ(world.ask<StreamsHeartbeatAnswer>(request, 1).response.member_epoch, 3) << "the tasks are not revoked yet";
+  EXPECT_EQ(world.round_trip<StreamsHeartbeatResult>(request, 1).response.member_epoch, 3)
+      << "the tasks are not revoked yet";
   put_tasks(request.active_tasks.emplace(), TaskSet{{"0", 0}, {"0", 1}, {"1", 0}});
   request.standby_tasks.emplace();
   request.warmup_tasks.emplace();
-  EXPECT_GT(world.ask<StreamsHeartbeatAnswer>(request, 1).response.member_epoch, 3);
+  EXPECT_GT(world.round_trip<StreamsHeartbeatResult>(request, 1).response.member_epoch, 3);
 }
 
 TEST(LoadedStreamsGroup, is_listed_and_rejects_commits_from_non_members) {
   TestWorld world;
   load_streams_group(world, true);
   world.restart();
-  const auto listed = world.ask<protocol::ListGroupsResponse>(GroupPage{}, 5).groups;
-  ASSERT_EQ(listed.size(), 1u);
-  EXPECT_EQ(listed[0].group_type, "streams");
-  EXPECT_EQ(listed[0].group_state, "Reconciling");
-  EXPECT_EQ(listed[0].protocol_type, "streams");
+  const auto listings = world.round_trip<protocol::ListGroupsResponse>(GroupPage{}, 5).groups;
+  ASSERT_EQ(listings.size(), 1u);
+  EXPECT_EQ(listings[0].group_type, "streams");
+  EXPECT_EQ(listings[0].group_state, "Reconciling");
+  EXPECT_EQ(listings[0].protocol_type, "streams");
   protocol::DescribeGroupsRequest describe;
   describe.groups = {"g"};
-  const auto described = world.ask<protocol::DescribeGroupsResponse>(describe, 6).groups[0];
-  EXPECT_EQ(described.error_code, ErrorCode::group_id_not_found);
-  EXPECT_EQ(described.error_message, "Group g is not a classic group.");
+  const auto description = world.round_trip<protocol::DescribeGroupsResponse>(describe, 6).groups[0];
+  EXPECT_EQ(description.error_code, ErrorCode::group_id_not_found);
+  EXPECT_EQ(description.error_message, "Group g is not a classic group.");
 
   Member a{world};
   a.join();
-  EXPECT_EQ(a.take_join().error_code, ErrorCode::inconsistent_group_protocol);
+  EXPECT_EQ(a.take_join_response().error_code, ErrorCode::inconsistent_group_protocol);
   EXPECT_EQ(a.heartbeat(), ErrorCode::unknown_member_id);
   EXPECT_EQ(a.commit("t", 0, 1), ErrorCode::unknown_member_id);
   a.id = "a";
@@ -344,10 +345,11 @@ TEST(LoadedStreamsGroup, is_listed_and_rejects_commits_from_non_members) {
   auto fetch = fetch_request("g", "t", {0});
   fetch.group.member_id = "a";
   fetch.group.member_epoch = 2;
-  EXPECT_EQ(world.ask<FetchedGroup>(fetch, 9).error_code, ErrorCode::stale_member_epoch);
+  EXPECT_EQ(world.round_trip<FetchedGroup>(fetch, 9).error_code, ErrorCode::stale_member_epoch);
   protocol::DeleteGroupsRequest remove;
   remove.groups_names = {"g"};
-  EXPECT_EQ(world.ask<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code, ErrorCode::non_empty_group);
+  EXPECT_EQ(world.round_trip<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code,
+            ErrorCode::non_empty_group);
   EXPECT_EQ(world.log.size(), 7u);  // the group's records and one offset commit; no tombstones
 }
 
@@ -356,7 +358,7 @@ TEST(LoadedStreamsGroup, empty_group_becomes_classic_when_a_classic_member_joins
   load_streams_group(world, false);
   world.restart();
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   const std::string before = world.shard().durable_state();
   world.restart();

@@ -11,8 +11,8 @@
 namespace moldau::groups {
 
 Group* find_group(ShardState& shard, std::string_view id) {
-  const auto at = shard.groups.find(id);
-  return at == shard.groups.end() ? nullptr : at->second.get();
+  const auto it = shard.groups.find(id);
+  return it == shard.groups.end() ? nullptr : it->second.get();
 }
 
 ClassicGroup* as_classic(Group* group) { return group == nullptr ? nullptr : std::get_if<ClassicGroup>(&group->kind); }
@@ -31,35 +31,37 @@ StreamsGroup* find_streams(ShardState& shard, std::string_view id) {
 ClassicGroup* find_classic(ShardState& shard, std::string_view id) { return as_classic(find_group(shard, id)); }
 
 Group& create_classic(ShardState& shard, const std::string& id, std::optional<int64_t> now_ms) {
-  auto made = std::make_unique<Group>();
-  made->id = id;
-  made->kind.emplace<ClassicGroup>().state_timestamp_ms = now_ms;
-  auto [at, is_new] = shard.groups.emplace(id, std::move(made));
+  auto group = std::make_unique<Group>();
+  group->id = id;
+  group->kind.emplace<ClassicGroup>().state_timestamp_ms = now_ms;
+  auto [it, is_new] = shard.groups.emplace(id, std::move(group));
   MOLDAU_ASSERT(is_new);
-  return *at->second;
+  return *it->second;
 }
 
 void reply(Turn& turn, ReplyToken token, Response response) {
   turn.output.replies.push_back({token, std::move(response)});
 }
 
-void reply_when_settled(Turn& turn, const Call& call, Response response) {
+void reply_after_commit(Turn& turn, const Call& call, Response response) {
   if (turn.shard.in_flight.empty()) return reply(turn, call.token, std::move(response));
-  if (turn.shard.in_flight.back().is_late)
-    return reply(turn, call.token, refuse(std::move(response), call.version, ErrorCode::coordinator_not_available));
+  if (turn.shard.in_flight.back().is_timed_out)
+    return reply(turn, call.token,
+                 make_error_response(std::move(response), call.version, ErrorCode::coordinator_not_available));
   turn.shard.in_flight.back().replies.push_back({{call.token, std::move(response)}, call.version});
 }
 
-InFlight& begin_append(ShardState& shard) {
-  InFlight& in_flight = shard.in_flight.emplace_back();
+InFlightAppend& begin_append(ShardState& shard) {
+  InFlightAppend& in_flight = shard.in_flight.emplace_back();
   in_flight.id = ++shard.last_append;
   return in_flight;
 }
 
-InFlight& append(Turn& turn, std::vector<CoordinatorRecord> records, std::optional<TransactionalProducer> producer) {
+InFlightAppend& append(Turn& turn, std::vector<CoordinatorRecord> records,
+                       std::optional<TransactionalProducer> producer) {
   MOLDAU_ASSERT(!records.empty());
   ShardState& shard = turn.shard;
-  InFlight& in_flight = begin_append(shard);
+  InFlightAppend& in_flight = begin_append(shard);
   const int64_t producer_id = producer ? producer->id.value() : -1;
   // The host fails an append that cannot be encoded, along with all later appends, which may depend on it.
   const bool is_encoded = std::ranges::all_of(records, protocol::is_encoded<CoordinatorRecord>);
@@ -67,33 +69,34 @@ InFlight& append(Turn& turn, std::vector<CoordinatorRecord> records, std::option
     const bool is_group_value = load_be<int16_t>(record.key.data()) == 2 && record.value;
     if (is_group_value) continue;
     const auto value = record.value ? std::optional<ByteView>(*record.value) : std::nullopt;
-    const bool understood = apply_record(shard, record.key, value, producer_id, &in_flight);
-    MOLDAU_ASSERT_MSG(understood, "the coordinator must be able to read its own records");
+    const bool is_valid = apply_record(shard, record.key, value, producer_id, &in_flight);
+    MOLDAU_ASSERT_MSG(is_valid, "the coordinator must be able to read its own records");
   }
   turn.output.appends.push_back({.id = in_flight.id, .records = std::move(records), .producer = producer});
   return in_flight;
 }
 
-InFlight& append_group(Turn& turn, const std::string& id, std::vector<CoordinatorRecord> records, Group::Kind next) {
+InFlightAppend& append_group(Turn& turn, const std::string& id, std::vector<CoordinatorRecord> records,
+                             Group::Kind next) {
   MOLDAU_ASSERT(!records.empty());
   ShardState& shard = turn.shard;
-  InFlight& in_flight = begin_append(shard);
-  auto made = std::make_unique<Group>(id, std::move(next));
-  auto& place = shard.groups[id];
-  if (place != nullptr) {
-    made->created_by = place->created_by;
-    in_flight.removed_groups.push_back(std::move(place));
+  InFlightAppend& in_flight = begin_append(shard);
+  auto group = std::make_unique<Group>(id, std::move(next));
+  auto& slot = shard.groups[id];
+  if (slot != nullptr) {
+    group->created_by = slot->created_by;
+    in_flight.removed_groups.push_back(std::move(slot));
   } else {
-    made->created_by = in_flight.id;
+    group->created_by = in_flight.id;
     in_flight.created_groups.push_back(id);
   }
-  place = std::move(made);
+  slot = std::move(group);
   turn.output.appends.push_back({.id = in_flight.id, .records = std::move(records)});
   return in_flight;
 }
 
-InFlight& append_marker(Turn& turn, const protocol::TransactionMarker& marker) {
-  InFlight& in_flight = begin_append(turn.shard);
+InFlightAppend& append_marker(Turn& turn, const protocol::TransactionMarker& marker) {
+  InFlightAppend& in_flight = begin_append(turn.shard);
   apply_marker(turn.shard, marker.producer_id.value(), marker.is_commit, &in_flight);
   turn.output.appends.push_back({.id = in_flight.id, .marker = marker});
   return in_flight;
@@ -106,8 +109,8 @@ static Uuid random_uuid(ShardState& shard) {  // version 4
 }
 
 std::string new_member_id(ShardState& shard, std::string_view prefix) {
-  constexpr size_t longest = 32'000;  // the id must fit in a protocol string
-  prefix = prefix.substr(0, longest);
+  constexpr size_t max_prefix_bytes = 32'000;  // the id must fit in a protocol string
+  prefix = prefix.substr(0, max_prefix_bytes);
   const Uuid uuid = random_uuid(shard);
   const auto high = static_cast<uint64_t>(uuid.most_significant);
   const auto low = static_cast<uint64_t>(uuid.least_significant);

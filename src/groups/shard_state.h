@@ -32,12 +32,12 @@ struct Group {
 };
 
 // Continuations: work to do when an append commits or fails, in addition to sending its responses.
-struct AssignmentStored {  // for the leader's SyncGroup
+struct PendingAssignment {  // for the leader's SyncGroup
   std::string group;
   int32_t generation = 0;
   std::map<std::string, Bytes> assignments;
 };
-struct StaticMemberReplaced {  // a static member rejoined with a new id; holds the state to restore on failure
+struct StaticMemberReplacement {  // a static member rejoined with a new id; holds the state to restore on failure
   std::string group;
   std::string instance_id;
   std::string old_member_id;
@@ -47,24 +47,24 @@ struct StaticMemberReplaced {  // a static member rejoined with a new id; holds 
   int32_t old_rebalance_timeout_ms = 0;
   int32_t old_session_timeout_ms = 0;
 };
-using Continuation = std::variant<std::monostate, AssignmentStored, StaticMemberReplaced>;
+using Continuation = std::variant<std::monostate, PendingAssignment, StaticMemberReplacement>;
 
-struct WaitingReply {
+struct DeferredReply {
   Reply reply;
   int16_t version = 0;
 };
 
 // An append that has been submitted to the broker and has not yet committed or failed.
-struct InFlight {
+struct InFlightAppend {
   AppendId id = 0;
-  std::vector<OffsetKey> offsets;      // keys changed by this append
-  std::vector<PendingBefore> pending;  // undo entries for pending offsets, in order
+  std::vector<OffsetKey> offsets;          // keys changed by this append
+  std::vector<PendingOffsetUndo> pending;  // undo entries for pending offsets, in order
   std::vector<std::string> created_groups;
   std::vector<std::unique_ptr<Group>> removed_groups;  // previous state of each removed or changed group
-  std::vector<WaitingReply> replies;
+  std::vector<DeferredReply> replies;
   Continuation then;
-  size_t cleanup_bytes = 0;  // see cleanup.h
-  bool is_late = false;      // the append was not committed in time
+  size_t cleanup_bytes = 0;   // see cleanup.h
+  bool is_timed_out = false;  // the append was not committed in time
 };
 
 // Pending tombstone writes; see cleanup.h.
@@ -75,10 +75,10 @@ struct Cleanup {
     size_t done = 0;  // number of results completed
   };
   std::deque<Deletion> deletions;
-  std::optional<std::string> half_deleted_group;
+  std::optional<std::string> partially_deleted_group;
   std::multimap<std::string, Uuid> deleted_topics;
-  std::string deleted_topics_from;         // next group to scan for offsets of deleted topics
-  std::optional<std::string> expiry_from;  // next group to scan, if an expiration pass is in progress
+  std::string deleted_topics_cursor;         // next group to scan for offsets of deleted topics
+  std::optional<std::string> expiry_cursor;  // next group to scan, if an expiration pass is in progress
 };
 
 enum class Phase : uint8_t { loading, running, unloaded };
@@ -93,12 +93,12 @@ struct ShardState {
   OffsetStore offsets;
   Deadlines deadlines;
   Cleanup cleanup;
-  std::deque<InFlight> in_flight;
+  std::deque<InFlightAppend> in_flight;
   AppendId last_append = 0;
   // The append id that represents the records loaded above the high watermark, or 0 once they are committed. The
   // previous leader may already have acknowledged them to clients.
-  AppendId unconfirmed = 0;
-  bool is_confirmation_late = false;
+  AppendId uncommitted_tail = 0;
+  bool is_tail_timed_out = false;
   uint64_t replayed = 0;    // number of records replayed so far; determines their order
   uint64_t rebalances = 0;  // see GroupStats
   uint64_t committed_offsets = 0;
@@ -130,25 +130,26 @@ void reply(Turn& turn, ReplyToken token, Response response);
 // Responds once all appends requested so far are committed, or immediately if none is in flight. Responds with
 // COORDINATOR_NOT_AVAILABLE if the last append has timed out. Waiting keeps clients from observing state that a leader
 // change could roll back.
-void reply_when_settled(Turn& turn, const Call& call, Response response);
+void reply_after_commit(Turn& turn, const Call& call, Response response);
 
 // Requests an append of `records`, which must not be empty, and applies them as replay would. Classic group metadata
 // values are skipped, because the in-memory group is newer than its record.
-InFlight& append(Turn& turn, std::vector<CoordinatorRecord> records,
-                 std::optional<TransactionalProducer> producer = std::nullopt);
+InFlightAppend& append(Turn& turn, std::vector<CoordinatorRecord> records,
+                       std::optional<TransactionalProducer> producer = std::nullopt);
 // Requests an append of `records` and replaces the group with `next`, which may be of any type and must already reflect
 // the records.
-InFlight& append_group(Turn& turn, const std::string& id, std::vector<CoordinatorRecord> records, Group::Kind next);
+InFlightAppend& append_group(Turn& turn, const std::string& id, std::vector<CoordinatorRecord> records,
+                             Group::Kind next);
 // Requests an append of a transaction marker to this partition, and applies the marker.
-InFlight& append_marker(Turn& turn, const protocol::TransactionMarker& marker);
+InFlightAppend& append_marker(Turn& turn, const protocol::TransactionMarker& marker);
 // Registers a new in-flight append.
-InFlight& begin_append(ShardState& shard);
+InFlightAppend& begin_append(ShardState& shard);
 
 // Applies one record. `append` is null if the record is committed; otherwise it receives the undo information.
 bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value, int64_t producer_id,
-                  InFlight* append);
+                  InFlightAppend* append);
 // Applies a transaction marker, which commits or discards the producer's pending offsets.
-void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlight* append);
+void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlightAppend* append);
 
 // Returns "clientId-uuid" or "instanceId-uuid".
 [[nodiscard]] std::string new_member_id(ShardState& shard, std::string_view prefix);

@@ -35,12 +35,12 @@ void put_member(ShareGroup& group, ShareMember member) {
   group.members.insert_or_assign(std::move(id), std::make_shared<const ShareMember>(std::move(member)));
 }
 
-ShareMember known_or_new(const ShareGroup& group, const std::string& id) {
+ShareMember existing_or_new_member(const ShareGroup& group, const std::string& id) {
   const ShareMemberPtr member = group.find(id);
   return member != nullptr ? *member : ShareMember{.id = id};
 }
 
-struct ChangeOfShareGroup {
+struct ShareRecordApplier {
   ShareGroup& group;
   const std::string& id;  // member id
 
@@ -49,7 +49,7 @@ struct ChangeOfShareGroup {
     group.metadata_hash = value.metadata_hash;
   }
   void operator()(const ShareGroupMemberMetadataValue& value) const {
-    ShareMember member = known_or_new(group, id);
+    ShareMember member = existing_or_new_member(group, id);
     member.rack_id = value.rack_id;
     member.client_id = value.client_id;
     member.client_host = value.client_host;
@@ -64,7 +64,7 @@ struct ChangeOfShareGroup {
     group.target.insert_or_assign(id, partitions_in(value.topic_partitions));
   }
   void operator()(const ShareGroupCurrentMemberAssignmentValue& value) const {
-    ShareMember member = known_or_new(group, id);
+    ShareMember member = existing_or_new_member(group, id);
     member.epoch = value.member_epoch;
     member.previous_epoch = value.previous_member_epoch;
     member.assigned = partitions_in(value.assigned_partitions);
@@ -75,7 +75,7 @@ struct ChangeOfShareGroup {
     for (const auto& topic : value.initialized_topics) {
       std::vector<int32_t> partitions = topic.partitions;
       std::ranges::sort(partitions);
-      group.initialized.insert_or_assign(topic.topic_id, SharedTopic{topic.topic_name, std::move(partitions)});
+      group.initialized.insert_or_assign(topic.topic_id, ShareGroupTopic{topic.topic_name, std::move(partitions)});
     }
   }
 };
@@ -96,7 +96,7 @@ PartitionsPtr ShareGroup::target_of(std::string_view member_id) const {
 std::string_view state_name(const ShareGroup& group) { return group.members.empty() ? "Empty" : "Stable"; }
 
 void apply(ShareGroup& group, const ShareGroupRecord& record) {
-  if (record.value) return std::visit(ChangeOfShareGroup{group, record.part}, *record.value);
+  if (record.value) return std::visit(ShareRecordApplier{group, record.part}, *record.value);
   switch (record.type) {
     case ShareGroupMemberMetadataValue::record_type:
       group.members.erase(record.part);
@@ -109,8 +109,8 @@ void apply(ShareGroup& group, const ShareGroupRecord& record) {
       group.target.erase(record.part);
       break;
     case ShareGroupCurrentMemberAssignmentValue::record_type:
-      if (const ShareMemberPtr known = group.find(record.part)) {
-        ShareMember member = *known;
+      if (const ShareMemberPtr existing = group.find(record.part)) {
+        ShareMember member = *existing;
         member.epoch = member.previous_epoch = -1;
         member.assigned = std::make_shared<const Partitions>();
         put_member(group, std::move(member));
@@ -166,7 +166,7 @@ void ShareGroupChange::write_target_epoch(int32_t epoch, int64_t computed_ms) {
   write({value.record_type, "", std::move(value)});
 }
 
-void ShareGroupChange::write_initialized(const SharedTopicMap& topics) {
+void ShareGroupChange::write_initialized(const ShareGroupTopicMap& topics) {
   ShareGroupStatePartitionMetadataValue value;
   for (const auto& [topic_id, shared] : topics) {
     auto& topic = value.initialized_topics.emplace_back();

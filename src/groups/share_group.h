@@ -48,11 +48,11 @@ struct ShareGroup {
   int64_t target_computed_ms = 0;
   PersistentMap<std::string, ShareMemberPtr> members;
   PersistentMap<std::string, PartitionsPtr> target;  // by member
-  SharedTopicMap initialized;                        // only these can be assigned
+  ShareGroupTopicMap initialized;                    // only these can be assigned
 
   // Not persisted.
-  uint64_t checked_topics = 0;        // TopicView version when `metadata_hash` was last checked
-  int64_t initializing_until_ms = 0;  // when to retry an in-flight share state initialization
+  uint64_t checked_topics_version = 0;  // TopicView version when `metadata_hash` was last checked
+  int64_t initializing_until_ms = 0;    // when to retry an in-flight share state initialization
 
   [[nodiscard]] ShareMemberPtr find(std::string_view member_id) const;
   [[nodiscard]] PartitionsPtr target_of(std::string_view member_id) const;
@@ -93,11 +93,11 @@ class ShareGroupChange {
   void write_epoch(int32_t epoch, int64_t metadata_hash);
   void write_target(const std::string& member_id, const Partitions& partitions);
   void write_target_epoch(int32_t epoch, int64_t computed_ms);
-  void write_initialized(const SharedTopicMap& topics);
+  void write_initialized(const ShareGroupTopicMap& topics);
   void delete_member(const std::string& member_id);
   void delete_group();
-  void note(uint64_t checked_topics, int64_t initializing_until_ms) {
-    group_.checked_topics = checked_topics;
+  void set_transient_state(uint64_t checked_topics_version, int64_t initializing_until_ms) {
+    group_.checked_topics_version = checked_topics_version;
     group_.initializing_until_ms = initializing_until_ms;
   }
 

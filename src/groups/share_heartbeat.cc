@@ -22,16 +22,16 @@ using protocol::ShareGroupHeartbeatRequest;
 using protocol::ShareGroupHeartbeatResponse;
 
 // A shorter heartbeat interval for members that are waiting for an assignment.
-constexpr int32_t soon_ms = 100;
-constexpr int64_t initializing_ms = 15'000;  // exceeds the share coordinator's timeout
+constexpr int32_t fast_heartbeat_interval_ms = 100;
+constexpr int64_t initialize_timeout_ms = 15'000;  // exceeds the share coordinator's timeout
 
-std::unexpected<Refusal> refuse_member(ErrorCode error, std::string message) {
-  return fail(Refusal{error, std::move(message)});
+std::unexpected<GroupError> reject_member(ErrorCode error, std::string message) {
+  return fail(GroupError{error, std::move(message)});
 }
 
 int32_t setting(const Turn& turn, const std::string& group_id, const std::string& name,
-                const metadata::LimitedSetting& broker) {
-  return metadata::group_setting(turn.shard.topics.image(), group_id, "share." + name, broker);
+                const metadata::LimitedSetting& broker_default) {
+  return metadata::group_setting(turn.shard.topics.image(), group_id, "share." + name, broker_default);
 }
 
 void restart_session(Turn& turn, const std::string& group_id, const std::string& member_id) {
@@ -39,9 +39,9 @@ void restart_session(Turn& turn, const std::string& group_id, const std::string&
   turn.shard.deadlines.set({DeadlineKind::session, group_id, member_id}, turn.now_ms + timeout_ms);
 }
 
-result<void, Refusal> validate(const ShareGroupHeartbeatRequest& request) {
+result<void, GroupError> validate(const ShareGroupHeartbeatRequest& request) {
   const auto invalid = [](std::string message) {
-    return refuse_member(ErrorCode::invalid_request, std::move(message));
+    return reject_member(ErrorCode::invalid_request, std::move(message));
   };
   if (request.group_id.find_first_not_of(" \t\r\n") == std::string::npos) return invalid("GroupId can't be empty.");
   if (request.member_id.empty()) return invalid("MemberId can't be empty.");
@@ -52,12 +52,12 @@ result<void, Refusal> validate(const ShareGroupHeartbeatRequest& request) {
   return {};
 }
 
-result<ShareGroup, Refusal> open_share_group(Turn& turn, const ShareGroupHeartbeatRequest& request) {
+result<ShareGroup, GroupError> open_share_group(Turn& turn, const ShareGroupHeartbeatRequest& request) {
   const Group* group = find_group(turn.shard, request.group_id);
   if (group == nullptr && request.member_epoch == 0) return ShareGroup{};
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
   if (share != nullptr) return *share;
-  return refuse_member(ErrorCode::group_id_not_found,
+  return reject_member(ErrorCode::group_id_not_found,
                        group == nullptr ? fmt::format("Share group {} not found.", request.group_id)
                                         : fmt::format("Group {} is not a share group.", request.group_id));
 }
@@ -76,18 +76,18 @@ Partitions subscribed_partitions(const ShareGroup& group, const TopicView& topic
 
 // Returns the subset of `partitions` that is initialized in the share coordinator, or the uninitialized subset if
 // `is_initialized` is false.
-Partitions initialized_ones(const ShareGroup& group, const Partitions& partitions, bool is_known) {
-  Partitions some;
+Partitions filter_initialized(const ShareGroup& group, const Partitions& partitions, bool is_initialized) {
+  Partitions subset;
   for (const auto& [topic_id, indexes] : partitions) {
-    const SharedTopic* known = group.initialized.find(topic_id);
+    const ShareGroupTopic* existing = group.initialized.find(topic_id);
     for (const int32_t index : indexes)
-      if ((known != nullptr && std::ranges::binary_search(known->partitions, index)) == is_known)
-        some[topic_id].push_back(index);
+      if ((existing != nullptr && std::ranges::binary_search(existing->partitions, index)) == is_initialized)
+        subset[topic_id].push_back(index);
   }
-  return some;
+  return subset;
 }
 
-InitializeShareState ask_for_state(const ShareGroupChange& change, Partitions partitions) {
+InitializeShareState make_initialize_request(const ShareGroupChange& change, Partitions partitions) {
   std::set<Uuid> known_topics;
   for (const auto& [topic_id, indexes] : partitions)
     if (change.group().initialized.contains(topic_id) && !MOLDAU_MUTANT("added-share-partition-begins-at-latest"))
@@ -95,41 +95,41 @@ InitializeShareState ask_for_state(const ShareGroupChange& change, Partitions pa
   return {change.id(), std::move(partitions), std::move(known_topics)};
 }
 
-void update_share_epoch(Turn& turn, ShareGroupChange& change, bool must_rise) {
+void update_share_epoch(Turn& turn, ShareGroupChange& change, bool force_bump) {
   TopicView& topics = turn.shard.topics;
   const ShareGroup& group = change.group();
-  if (!must_rise && group.checked_topics == topics.version()) return;
+  if (!force_bump && group.checked_topics_version == topics.version()) return;
   std::set<std::string> names;
   for (const auto& [id, member] : group.members) names.insert(member->topics.begin(), member->topics.end());
   const int64_t hash = topics.hash_of(names);
-  if (must_rise || hash != group.metadata_hash) {
+  if (force_bump || hash != group.metadata_hash) {
     change.write_epoch(group.epoch + 1, hash);
     ++turn.shard.rebalances;
   }
-  change.note(topics.version(), group.initializing_until_ms);
+  change.set_transient_state(topics.version(), group.initializing_until_ms);
 }
 
 void update_share_target(Turn& turn, ShareGroupChange& change, const Partitions& partitions) {
   const ShareGroup& group = change.group();
   if (group.target_epoch >= group.epoch || !turn.may_assign()) return;
   const int64_t age_ms = turn.now_ms - group.target_computed_ms;
-  const int32_t pause_ms =
+  const int32_t interval_ms =
       setting(turn, change.id(), "assignment.interval.ms", turn.shard.config.share.assignment_interval_ms);
-  if (age_ms >= 0 && age_ms < pause_ms) return;
+  if (age_ms >= 0 && age_ms < interval_ms) return;
   std::vector<SubscribedMember> members;
   for (const auto& [id, member] : group.members) {
     const std::set<Uuid> ids = turn.shard.topics.ids_of(member->topics);
     members.push_back(
         {id, std::nullopt, std::make_shared<const std::vector<Uuid>>(ids.begin(), ids.end()), group.target_of(id)});
   }
-  const std::vector<PartitionsPtr> assigned = assign_shared(members, initialized_ones(group, partitions, true));
+  const std::vector<PartitionsPtr> assigned = assign_shared(members, filter_initialized(group, partitions, true));
   for (size_t i = 0; i < members.size(); ++i)
     if (assigned[i] != members[i].current) change.write_target(members[i].id, *assigned[i]);
   change.write_target_epoch(group.epoch, turn.now_ms);
   log_info("share group {}: assigned partitions to {} members for epoch {}", change.id(), members.size(), group.epoch);
 }
 
-InFlight* commit_share(Turn& turn, ShareGroupChange change) {
+InFlightAppend* commit_share(Turn& turn, ShareGroupChange change) {
   if (!change.is_empty()) {
     std::vector<CoordinatorRecord> records = change.take_records();
     return &append_group(turn, change.id(), std::move(records), change.group());
@@ -139,13 +139,13 @@ InFlight* commit_share(Turn& turn, ShareGroupChange change) {
   return nullptr;
 }
 
-void reply_after(Turn& turn, const Call& call, InFlight* in_flight, ShareGroupHeartbeatResponse response) {
-  if (in_flight == nullptr) return reply_when_settled(turn, call, std::move(response));
+void reply_after(Turn& turn, const Call& call, InFlightAppend* in_flight, ShareGroupHeartbeatResponse response) {
+  if (in_flight == nullptr) return reply_after_commit(turn, call, std::move(response));
   in_flight->replies.push_back({{call.token, std::move(response)}, call.version});
 }
 
-InFlight* remove_share_member(Turn& turn, const std::string& group_id, const ShareGroup& group,
-                              const std::string& member_id) {
+InFlightAppend* remove_share_member(Turn& turn, const std::string& group_id, const ShareGroup& group,
+                                    const std::string& member_id) {
   turn.shard.topics.update(turn.shard.image());
   turn.shard.deadlines.cancel_member(group_id, member_id);
   ShareGroupChange change(group_id, group);
@@ -154,13 +154,13 @@ InFlight* remove_share_member(Turn& turn, const std::string& group_id, const Sha
   return commit_share(turn, std::move(change));
 }
 
-result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareGroupHeartbeatRequest& request) {
+result<void, GroupError> serve_heartbeat(Turn& turn, const Call& call, const ShareGroupHeartbeatRequest& request) {
   MOLDAU_CHECK(validate(request));
   turn.shard.topics.update(turn.shard.image());
   MOLDAU_TRY(const ShareGroup group, open_share_group(turn, request));
-  const ShareMemberPtr known = group.find(request.member_id);
-  if (known == nullptr && request.member_epoch != 0)
-    return refuse_member(ErrorCode::unknown_member_id,
+  const ShareMemberPtr existing = group.find(request.member_id);
+  if (existing == nullptr && request.member_epoch != 0)
+    return reject_member(ErrorCode::unknown_member_id,
                          fmt::format("Member {} is not a member of group {}.", request.member_id, request.group_id));
   ShareGroupHeartbeatResponse response;
   response.member_id = request.member_id;
@@ -171,64 +171,66 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
     return {};
   }
   // Also accept the previous epoch, because the response that carried the current epoch may have been lost.
-  if (known != nullptr && request.member_epoch != 0 && request.member_epoch != known->epoch &&
-      request.member_epoch != known->previous_epoch)
-    return refuse_member(
+  if (existing != nullptr && request.member_epoch != 0 && request.member_epoch != existing->epoch &&
+      request.member_epoch != existing->previous_epoch)
+    return reject_member(
         ErrorCode::fenced_member_epoch,
         fmt::format("The share group member has a {} member epoch ({}) than the one known by the group "
                     "coordinator ({}). The member must rejoin.",
-                    request.member_epoch > known->epoch ? "greater" : "smaller", request.member_epoch, known->epoch));
-  if (known == nullptr && std::cmp_greater_equal(group.members.size(), turn.shard.config.share.max_size))
-    return refuse_member(ErrorCode::group_max_size_reached,
+                    request.member_epoch > existing->epoch ? "greater" : "smaller", request.member_epoch,
+                    existing->epoch));
+  if (existing == nullptr && std::cmp_greater_equal(group.members.size(), turn.shard.config.share.max_size))
+    return reject_member(ErrorCode::group_max_size_reached,
                          fmt::format("The share group has reached its maximum capacity of {} members.",
                                      turn.shard.config.share.max_size));
 
-  ShareMember member = known == nullptr ? ShareMember{.id = request.member_id} : *known;
-  const std::vector<std::string> topics_before = member.topics;
+  ShareMember member = existing == nullptr ? ShareMember{.id = request.member_id} : *existing;
+  const std::vector<std::string> previous_topics = member.topics;
   if (request.rack_id) member.rack_id = request.rack_id;
   if (request.subscribed_topic_names) member.topics = make_subscription(*request.subscribed_topic_names)->topics;
   member.client_id = call.client_id;
   member.client_host = call.client_host;
   ShareGroupChange change(request.group_id, group);
-  const bool is_same = known != nullptr && member.rack_id == known->rack_id && member.topics == known->topics &&
-                       member.client_id == known->client_id && member.client_host == known->client_host;
+  const bool is_same = existing != nullptr && member.rack_id == existing->rack_id &&
+                       member.topics == existing->topics && member.client_id == existing->client_id &&
+                       member.client_host == existing->client_host;
   if (!is_same) change.write_member(member);
-  update_share_epoch(turn, change, known == nullptr || member.topics != topics_before);
+  update_share_epoch(turn, change, existing == nullptr || member.topics != previous_topics);
 
   const Partitions partitions = subscribed_partitions(change.group(), turn.shard.topics);
-  Partitions missing = initialized_ones(change.group(), partitions, false);
+  Partitions missing = filter_initialized(change.group(), partitions, false);
   const bool is_waiting = !missing.empty();
   if (is_waiting && turn.memory_alarm < AlarmLevel::no_new_members &&
       turn.now_ms >= change.group().initializing_until_ms) {
-    change.note(change.group().checked_topics, turn.now_ms + initializing_ms);
-    turn.output.initialize.push_back(ask_for_state(change, std::move(missing)));
+    change.set_transient_state(change.group().checked_topics_version, turn.now_ms + initialize_timeout_ms);
+    turn.output.initialize.push_back(make_initialize_request(change, std::move(missing)));
   }
   update_share_target(turn, change, partitions);
   PartitionsPtr target = change.group().target_of(member.id);
   const int32_t target_epoch = change.group().target_epoch;
   if (target_epoch < change.group().epoch) {  // a stale target may include deleted or unsubscribed topics
-    Partitions left = *target;
+    Partitions remaining = *target;
     const std::set<Uuid> subscribed = turn.shard.topics.ids_of(member.topics);
-    std::erase_if(left, [&](const auto& topic) { return !subscribed.contains(topic.first); });
-    target = std::make_shared<const Partitions>(std::move(left));
+    std::erase_if(remaining, [&](const auto& topic) { return !subscribed.contains(topic.first); });
+    target = std::make_shared<const Partitions>(std::move(remaining));
   }
-  const bool gets_others = *target != *member.assigned;
-  if (gets_others || member.epoch != target_epoch) {
+  const bool assignment_changed = *target != *member.assigned;
+  if (assignment_changed || member.epoch != target_epoch) {
     member.previous_epoch = member.epoch;
     member.epoch = target_epoch;
     member.assigned = target;
     change.write_assignment(member);
   }
-  if (known == nullptr) log_info("share group {}: member {} joined", request.group_id, member.id);
+  if (existing == nullptr) log_info("share group {}: member {} joined", request.group_id, member.id);
   restart_session(turn, request.group_id, member.id);
 
   response.member_epoch = member.epoch;
   response.heartbeat_interval_ms =
       setting(turn, request.group_id, "heartbeat.interval.ms", turn.shard.config.share.heartbeat_interval_ms);
   if (is_waiting || change.group().epoch > target_epoch)
-    response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, soon_ms);
-  const bool has_missed_response = known != nullptr && request.member_epoch != known->epoch;
-  if (gets_others || request.subscribed_topic_names || has_missed_response) {
+    response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, fast_heartbeat_interval_ms);
+  const bool has_missed_response = existing != nullptr && request.member_epoch != existing->epoch;
+  if (assignment_changed || request.subscribed_topic_names || has_missed_response) {
     response.assignment.emplace();
     for (const auto& [topic_id, assigned] : *member.assigned) {
       auto& topic = response.assignment->topic_partitions.emplace_back();
@@ -243,11 +245,11 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
 }  // namespace
 
 void share_heartbeat(Turn& turn, const Call& call, const ShareGroupHeartbeatRequest& request) {
-  const auto served = serve_heartbeat(turn, call, request);
-  if (served) return;
+  const auto status = serve_heartbeat(turn, call, request);
+  if (status) return;
   ShareGroupHeartbeatResponse response;
-  response.error_code = served.error().error;
-  response.error_message = served.error().message;
+  response.error_code = status.error().error;
+  response.error_message = status.error().message;
   reply(turn, call.token, std::move(response));
 }
 
@@ -264,29 +266,29 @@ void share_session_expired(Turn& turn, const std::string& group_id, const std::s
   remove_share_member(turn, group_id, *share, member_id);
 }
 
-void note_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions) {
+void on_share_state_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions) {
   const Group* group = find_group(turn.shard, group_id);
   const auto* share = group == nullptr ? nullptr : std::get_if<ShareGroup>(&group->kind);
   if (share == nullptr) return;
   turn.shard.topics.update(turn.shard.image());
   ShareGroupChange change(group_id, *share);
-  change.note(share->checked_topics, 0);
-  SharedTopicMap topics = share->initialized;
+  change.set_transient_state(share->checked_topics_version, 0);
+  ShareGroupTopicMap topics = share->initialized;
   for (const auto& [topic_id, added] : partitions) {
     const metadata::Topic* topic = turn.shard.topics.image().find_topic(topic_id);
     if (topic == nullptr) continue;
-    const SharedTopic* before = topics.find(topic_id);
+    const ShareGroupTopic* existing = topics.find(topic_id);
     // Record a new topic only when all its partitions are initialized. Otherwise the remaining partitions would be
     // mistaken for partitions added later.
-    if (before == nullptr && added.size() < topic->partitions.size() && !MOLDAU_MUTANT("half-a-share-topic-is-known"))
+    if (existing == nullptr && added.size() < topic->partitions.size() && !MOLDAU_MUTANT("half-a-share-topic-is-known"))
       continue;
-    SharedTopic next = before == nullptr ? SharedTopic{topic->name, {}} : *before;
-    std::vector<int32_t> all;
-    std::ranges::set_union(next.partitions, added, std::back_inserter(all));
-    next.partitions = std::move(all);
+    ShareGroupTopic next = existing == nullptr ? ShareGroupTopic{topic->name, {}} : *existing;
+    std::vector<int32_t> merged;
+    std::ranges::set_union(next.partitions, added, std::back_inserter(merged));
+    next.partitions = std::move(merged);
     topics.insert_or_assign(topic_id, std::move(next));
   }
-  if (!topics.shares_all_with(share->initialized)) {
+  if (!topics.shares_root_with(share->initialized)) {
     change.write_initialized(topics);
     if (share->target_epoch >= share->epoch) change.write_epoch(share->epoch + 1, share->metadata_hash);
     change.write_target_epoch(share->target_epoch, 0);  // bypass the assignment interval

@@ -11,13 +11,13 @@ namespace {
 struct Process {
   size_t members = 0;
   size_t tasks = 0;
-  TaskSet has;
-  std::set<std::pair<size_t, size_t>> by_tasks;  // (task count, index) of each member
+  TaskSet assigned;
+  std::set<std::pair<size_t, size_t>> members_by_load;  // (task count, index) of each member
 
   [[nodiscard]] double load() const { return static_cast<double>(tasks) / static_cast<double>(members); }
   // The process load, then the entry of its least loaded member.
   using Rank = std::pair<double, std::pair<size_t, size_t>>;
-  [[nodiscard]] Rank rank() const { return {load(), *by_tasks.begin()}; }
+  [[nodiscard]] Rank rank() const { return {load(), *members_by_load.begin()}; }
 };
 
 struct Assignee {
@@ -32,22 +32,22 @@ struct Assignee {
 // for the remaining members and tasks.
 class Quota {
  public:
-  Quota(size_t tasks, size_t members) : tasks_(tasks), members_(members) { share(); }
+  Quota(size_t tasks, size_t members) : tasks_(tasks), members_(members) { recompute(); }
 
-  [[nodiscard]] bool allows(const Assignee& one) const { return one.tasks < each_; }
-  void note(const Assignee& one) {
-    if (one.tasks != each_ || members_ == 0) return;
+  [[nodiscard]] bool allows(const Assignee& assignee) const { return assignee.tasks < limit_; }
+  void on_assigned(const Assignee& assignee) {
+    if (assignee.tasks != limit_ || members_ == 0) return;
     --members_;
-    tasks_ -= std::min(tasks_, each_);
-    share();
+    tasks_ -= std::min(tasks_, limit_);
+    recompute();
   }
 
  private:
-  void share() { each_ = members_ == 0 ? 0 : (tasks_ + members_ - 1) / members_; }
+  void recompute() { limit_ = members_ == 0 ? 0 : (tasks_ + members_ - 1) / members_; }
 
   size_t tasks_;
   size_t members_;
-  size_t each_ = 0;
+  size_t limit_ = 0;
 };
 
 class StickyAssignment {
@@ -62,15 +62,16 @@ class StickyAssignment {
     for (const auto& [id, member] : group.members) {
       Process& process = processes_[member->process_id];
       ++process.members;
-      Assignee& one = assignees_.emplace_back(member.get(), &process, assignees_.size());
-      process.by_tasks.emplace(0, one.index);
-      for (const auto& [task, epoch] : member->assigned.active) had_active_[task] = &one;
-      note_copies(one, group.offsets.find(id));
+      Assignee& assignee = assignees_.emplace_back(member.get(), &process, assignees_.size());
+      process.members_by_load.emplace(0, assignee.index);
+      for (const auto& [task, epoch] : member->assigned.active) previous_active_[task] = &assignee;
+      record_local_state(assignee, group.offsets.find(id));
     }
     for (const auto& [id, process] : processes_) ranks_.insert(process.rank());
-    for (auto& [task, copies] : had_copy_)
-      std::ranges::sort(copies, [](const Copy& a, const Copy& b) {
-        return std::tie(b.is_standby, b.offset, a.at->member->id) < std::tie(a.is_standby, a.offset, b.at->member->id);
+    for (auto& [task, candidates] : local_states_)
+      std::ranges::sort(candidates, [](const LocalState& a, const LocalState& b) {
+        return std::tie(b.is_standby, b.offset, a.assignee->member->id) <
+               std::tie(a.is_standby, a.offset, b.assignee->member->id);
       });
   }
 
@@ -78,60 +79,62 @@ class StickyAssignment {
     assign_active();
     if (standby_replicas_ > 0) assign_standby();
     std::map<std::string, Tasks> result;
-    for (Assignee& one : assignees_) result.emplace(one.member->id, std::move(one.result));
+    for (Assignee& assignee : assignees_) result.emplace(assignee.member->id, std::move(assignee.result));
     return result;
   }
 
  private:
-  struct Copy {
-    Assignee* at = nullptr;
+  struct LocalState {
+    Assignee* assignee = nullptr;
     bool is_standby = false;  // if false, the member only has leftover state on disk
     int64_t offset = 0;
   };
 
-  void note_copies(Assignee& one, const TaskOffsetsPtr* reported) {
+  void record_local_state(Assignee& assignee, const TaskOffsetsPtr* reported) {
     static const std::map<TaskId, int64_t> none;
-    const std::map<TaskId, int64_t>& offsets = reported == nullptr ? none : (*reported)->at;
-    const TaskSet& standby = one.member->assigned.standby;
+    const std::map<TaskId, int64_t>& offsets = reported == nullptr ? none : (*reported)->offsets;
+    const TaskSet& standby = assignee.member->assigned.standby;
     for (const TaskId& task : standby) {
       const auto offset = offsets.find(task);
-      had_copy_[task].push_back({&one, true, offset == offsets.end() ? 0 : offset->second});
+      local_states_[task].push_back({&assignee, true, offset == offsets.end() ? 0 : offset->second});
     }
     for (const auto& [task, offset] : offsets)
-      if (!standby.contains(task)) had_copy_[task].push_back({&one, false, offset});
+      if (!standby.contains(task)) local_states_[task].push_back({&assignee, false, offset});
   }
 
-  void give(Assignee& one, const TaskId& task, bool is_active) {
-    (is_active ? one.result.active : one.result.standby).insert(task);
-    Process& process = *one.process;
+  void assign_task(Assignee& assignee, const TaskId& task, bool is_active) {
+    (is_active ? assignee.result.active : assignee.result.standby).insert(task);
+    Process& process = *assignee.process;
     ranks_.erase(process.rank());
-    process.has.insert(task);
+    process.assigned.insert(task);
     ++process.tasks;
-    process.by_tasks.erase({one.tasks, one.index});
-    process.by_tasks.emplace(++one.tasks, one.index);
+    process.members_by_load.erase({assignee.tasks, assignee.index});
+    process.members_by_load.emplace(++assignee.tasks, assignee.index);
     ranks_.insert(process.rank());
-    if (is_active) active_quota_.note(one);
-    quota_.note(one);
+    if (is_active) active_quota_.on_assigned(assignee);
+    quota_.on_assigned(assignee);
   }
 
   // Returns the least loaded member with local state for the task, or null if there is none. With `in_other_process`,
   // skips processes to which the task is already assigned.
-  Assignee* find_copy(const TaskId& task, bool in_other_process) {
-    const auto copies = had_copy_.find(task);
-    if (copies == had_copy_.end()) return nullptr;
+  Assignee* find_with_local_state(const TaskId& task, bool in_other_process) {
+    const auto candidates = local_states_.find(task);
+    if (candidates == local_states_.end()) return nullptr;
     Assignee* best = nullptr;
-    for (const Copy& copy : copies->second) {
-      if (in_other_process && copy.at->process->has.contains(task)) continue;
-      if (best == nullptr || (copy.at->process->load() < best->process->load() && copy.at->tasks < best->tasks))
-        best = copy.at;
+    for (const LocalState& candidate : candidates->second) {
+      if (in_other_process && candidate.assignee->process->assigned.contains(task)) continue;
+      if (best == nullptr ||
+          (candidate.assignee->process->load() < best->process->load() && candidate.assignee->tasks < best->tasks))
+        best = candidate.assignee;
     }
     return best;
   }
 
   // Returns the least loaded member of the least loaded process that does not have the task. Null if all have it.
-  Assignee* find_idlest(const TaskId& task) {
-    for (const auto& [load, idlest] : ranks_)
-      if (Assignee& one = assignees_[idlest.second]; !one.process->has.contains(task)) return &one;
+  Assignee* find_least_loaded(const TaskId& task) {
+    for (const auto& [load, least_loaded] : ranks_)
+      if (Assignee& assignee = assignees_[least_loaded.second]; !assignee.process->assigned.contains(task))
+        return &assignee;
     return nullptr;
   }
 
@@ -139,41 +142,42 @@ class StickyAssignment {
   void assign_active() {
     std::ranges::sort(active_, {}, [](const TaskId& task) { return std::tie(task.partition, task.subtopology); });
     std::erase_if(active_, [&](const TaskId& task) {
-      const auto before = had_active_.find(task);
-      const bool stays = before != had_active_.end() && active_quota_.allows(*before->second);
-      if (stays) give(*before->second, task, true);
-      return stays;
+      const auto previous = previous_active_.find(task);
+      const bool is_retained = previous != previous_active_.end() && active_quota_.allows(*previous->second);
+      if (is_retained) assign_task(*previous->second, task, true);
+      return is_retained;
     });
     std::erase_if(active_, [&](const TaskId& task) {
-      Assignee* copy = find_copy(task, false);
-      const bool fits = copy != nullptr && active_quota_.allows(*copy);
-      if (fits) give(*copy, task, true);
+      Assignee* candidate = find_with_local_state(task, false);
+      const bool fits = candidate != nullptr && active_quota_.allows(*candidate);
+      if (fits) assign_task(*candidate, task, true);
       return fits;
     });
     std::ranges::sort(active_);
     for (const TaskId& task : active_)
-      if (Assignee* idlest = find_idlest(task)) give(*idlest, task, true);
+      if (Assignee* least_loaded = find_least_loaded(task)) assign_task(*least_loaded, task, true);
   }
 
   void assign_standby() {
-    std::vector<TaskId> rest;  // one entry per standby replica
+    std::vector<TaskId> unassigned;  // one entry per standby replica
     std::ranges::sort(stateful_, std::greater(),
                       [](const TaskId& task) { return std::tie(task.partition, task.subtopology); });
     for (const TaskId& task : stateful_)
       for (size_t i = 0; i < standby_replicas_; ++i) {
-        const auto before = had_active_.find(task);
-        Assignee* best = before == had_active_.end() ? nullptr : before->second;
-        if (best == nullptr || best->process->has.contains(task) || !quota_.allows(*best)) best = find_copy(task, true);
+        const auto previous = previous_active_.find(task);
+        Assignee* best = previous == previous_active_.end() ? nullptr : previous->second;
+        if (best == nullptr || best->process->assigned.contains(task) || !quota_.allows(*best))
+          best = find_with_local_state(task, true);
         if (best != nullptr && quota_.allows(*best)) {
-          give(*best, task, false);
+          assign_task(*best, task, false);
           continue;
         }
-        rest.insert(rest.end(), standby_replicas_ - i, task);
+        unassigned.insert(unassigned.end(), standby_replicas_ - i, task);
         break;
       }
-    std::ranges::sort(rest, std::greater());
-    for (const TaskId& task : rest)
-      if (Assignee* idlest = find_idlest(task)) give(*idlest, task, false);
+    std::ranges::sort(unassigned, std::greater());
+    for (const TaskId& task : unassigned)
+      if (Assignee* least_loaded = find_least_loaded(task)) assign_task(*least_loaded, task, false);
   }
 
   std::vector<TaskId> active_;
@@ -184,8 +188,8 @@ class StickyAssignment {
   std::map<std::string, Process> processes_;
   std::set<Process::Rank> ranks_;
   std::deque<Assignee> assignees_;
-  std::map<TaskId, Assignee*> had_active_;
-  std::map<TaskId, std::vector<Copy>> had_copy_;  // best candidate first
+  std::map<TaskId, Assignee*> previous_active_;
+  std::map<TaskId, std::vector<LocalState>> local_states_;  // best candidate first
 };
 
 }  // namespace

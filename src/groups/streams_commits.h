@@ -12,7 +12,7 @@
 
 namespace moldau::groups {
 
-struct StreamsOffsetClaim {
+struct StreamsCommitContext {
   using TopicPartition = std::pair<std::string, int32_t>;
 
   std::string member_id;
@@ -20,13 +20,13 @@ struct StreamsOffsetClaim {
   int32_t epoch = -1;
   std::function<std::vector<TopicPartition>()> partitions;  // called only for an older member epoch
   bool is_transactional = false;
-  bool knows_epochs = true;  // false for OffsetCommit versions that predate member epochs
+  bool supports_member_epoch = true;  // false for OffsetCommit versions that predate member epochs
 };
 
 // The partitions in an OffsetCommit or TxnOffsetCommit request.
 template <class Request>
-std::vector<StreamsOffsetClaim::TopicPartition> topic_partitions_of(const Request& request) {
-  std::vector<StreamsOffsetClaim::TopicPartition> partitions;
+std::vector<StreamsCommitContext::TopicPartition> topic_partitions_of(const Request& request) {
+  std::vector<StreamsCommitContext::TopicPartition> partitions;
   for (const auto& topic : request.topics)
     for (const auto& partition : topic.partitions) partitions.emplace_back(topic.name, partition.partition_index);
   return partitions;
@@ -35,7 +35,7 @@ std::vector<StreamsOffsetClaim::TopicPartition> topic_partitions_of(const Reques
 // A commit can race with an epoch bump, so an older member epoch is accepted if the member has owned the task since
 // that epoch. Otherwise it is rejected, because it could overwrite the offsets of a later owner. Returns NONE,
 // UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH or UNSUPPORTED_VERSION.
-[[nodiscard]] ErrorCode validate_commit(const StreamsGroup& group, const StreamsOffsetClaim& claim);
+[[nodiscard]] ErrorCode validate_commit(const StreamsGroup& group, const StreamsCommitContext& commit);
 [[nodiscard]] ErrorCode validate_fetch(const StreamsGroup& group, const std::optional<std::string>& member_id,
                                        int32_t member_epoch);
 

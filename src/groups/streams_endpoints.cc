@@ -5,7 +5,8 @@ namespace {
 
 using TopicPartitions = std::vector<protocol::StreamsGroupHeartbeatResponse::TopicPartition>;
 
-TopicPartitions read_by(const TaskSet& tasks, const TopologyPlan& plan, const metadata::MetadataImage& image) {
+TopicPartitions source_partitions_of(const TaskSet& tasks, const TopologyPlan& plan,
+                                     const metadata::MetadataImage& image) {
   std::map<std::string, std::vector<int32_t>> partitions;
   for (const TaskId& task : tasks) {
     const auto subtopology = plan.subtopologies.find(task.subtopology);
@@ -29,20 +30,20 @@ TopicPartitions read_by(const TaskSet& tasks, const TopologyPlan& plan, const me
 
 std::vector<EndpointPartitions> partitions_by_endpoint(const StreamsGroup& group,
                                                        const metadata::MetadataImage& image) {
-  std::vector<EndpointPartitions> all;
+  std::vector<EndpointPartitions> endpoints;
   for (const auto& [id, member] : group.members) {
     if (!member->endpoint) continue;
-    EndpointPartitions& one = all.emplace_back();
-    one.user_endpoint.host = member->endpoint->host;
-    one.user_endpoint.port = member->endpoint->port;
+    EndpointPartitions& entry = endpoints.emplace_back();
+    entry.user_endpoint.host = member->endpoint->host;
+    entry.user_endpoint.port = member->endpoint->port;
     TaskSet active;
     for (const auto& [task, epoch] : member->assigned.active) active.insert(task);
-    TaskSet copies = member->assigned.standby;
-    copies.insert(member->assigned.warmup.begin(), member->assigned.warmup.end());
-    one.active_partitions = read_by(active, *group.plan, image);
-    one.standby_partitions = read_by(copies, *group.plan, image);
+    TaskSet standby = member->assigned.standby;
+    standby.insert(member->assigned.warmup.begin(), member->assigned.warmup.end());
+    entry.active_partitions = source_partitions_of(active, *group.plan, image);
+    entry.standby_partitions = source_partitions_of(standby, *group.plan, image);
   }
-  return all;
+  return endpoints;
 }
 
 }  // namespace moldau::groups

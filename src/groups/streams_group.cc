@@ -11,33 +11,33 @@ namespace {
 using namespace protocol;
 
 using TaskEpochs = std::map<TaskId, int32_t>;
-using ListedTasks = std::vector<StreamsGroupCurrentMemberAssignmentValue::TaskIds>;
+using TaskIdsList = std::vector<StreamsGroupCurrentMemberAssignmentValue::TaskIds>;
 
 // Kafka releases before 4.2 do not store per-task assignment epochs. The member epoch is a safe default.
-TaskEpochs epochs_in(const ListedTasks& listed, int32_t member_epoch) {
+TaskEpochs epochs_in(const TaskIdsList& entries, int32_t member_epoch) {
   TaskEpochs tasks;
-  for (const auto& one : listed) {
-    const auto& epochs = one.assignment_epochs;
-    const bool has_epochs = epochs && epochs->size() == one.partitions.size();
-    for (size_t i = 0; i < one.partitions.size(); ++i)
-      tasks.insert_or_assign(tasks.end(), {one.subtopology_id, one.partitions[i]},
+  for (const auto& entry : entries) {
+    const auto& epochs = entry.assignment_epochs;
+    const bool has_epochs = epochs && epochs->size() == entry.partitions.size();
+    for (size_t i = 0; i < entry.partitions.size(); ++i)
+      tasks.insert_or_assign(tasks.end(), {entry.subtopology_id, entry.partitions[i]},
                              has_epochs ? (*epochs)[i] : member_epoch);
   }
   return tasks;
 }
 
-void put_epochs(ListedTasks& listed, const TaskEpochs& tasks) {
-  put_tasks(listed, tasks);
+void put_epochs(TaskIdsList& entries, const TaskEpochs& tasks) {
+  put_tasks(entries, tasks);
   auto next = tasks.begin();  // same order as the list
-  for (auto& one : listed) {
-    auto& epochs = one.assignment_epochs.emplace();
-    while (epochs.size() < one.partitions.size()) epochs.push_back(next++->second);
+  for (auto& entry : entries) {
+    auto& epochs = entry.assignment_epochs.emplace();
+    while (epochs.size() < entry.partitions.size()) epochs.push_back(next++->second);
   }
 }
 
 void put_member(StreamsGroup& group, StreamsMember member) {
-  if (const StreamsMemberPtr before = group.find(member.id); before != nullptr && before->instance_id)
-    group.static_members.erase(*before->instance_id);
+  if (const StreamsMemberPtr previous = group.find(member.id); previous != nullptr && previous->instance_id)
+    group.static_members.erase(*previous->instance_id);
   if (member.instance_id) group.static_members.insert_or_assign(*member.instance_id, member.id);
   std::string id = member.id;
   group.members.insert_or_assign(std::move(id), std::make_shared<const StreamsMember>(std::move(member)));
@@ -46,19 +46,19 @@ void put_member(StreamsGroup& group, StreamsMember member) {
 void remove_member(StreamsGroup& group, const std::string& id) {
   const StreamsMemberPtr member = group.find(id);
   if (member == nullptr) return;
-  const std::string* holder = member->instance_id ? group.static_members.find(*member->instance_id) : nullptr;
-  if (holder != nullptr && *holder == id) group.static_members.erase(*member->instance_id);
+  const std::string* owner = member->instance_id ? group.static_members.find(*member->instance_id) : nullptr;
+  if (owner != nullptr && *owner == id) group.static_members.erase(*member->instance_id);
   group.offsets.erase(id);
   group.members.erase(id);
-  if (group.members.begin() == group.members.end()) group.shutdown_by.clear();
+  if (group.members.begin() == group.members.end()) group.shutdown_requested_by.clear();
 }
 
-StreamsMember known_or_new(const StreamsGroup& group, const std::string& id) {
+StreamsMember existing_or_new_member(const StreamsGroup& group, const std::string& id) {
   const StreamsMemberPtr member = group.find(id);
   return member != nullptr ? *member : StreamsMember{.id = id};
 }
 
-struct ChangeOfStreamsGroup {
+struct StreamsRecordApplier {
   StreamsGroup& group;
   const std::string& id;  // member id
 
@@ -73,7 +73,7 @@ struct ChangeOfStreamsGroup {
       for (const auto& config : *value.last_assignment_configs) group.assignment_configs[config.key] = config.value;
   }
   void operator()(const StreamsGroupMemberMetadataValue& value) const {
-    StreamsMember member = known_or_new(group, id);
+    StreamsMember member = existing_or_new_member(group, id);
     member.instance_id = value.instance_id;
     member.rack_id = value.rack_id;
     member.client_id = value.client_id;
@@ -96,7 +96,7 @@ struct ChangeOfStreamsGroup {
                 Tasks{tasks_in(value.active_tasks), tasks_in(value.standby_tasks), tasks_in(value.warmup_tasks)}));
   }
   void operator()(const StreamsGroupCurrentMemberAssignmentValue& value) const {
-    StreamsMember member = known_or_new(group, id);
+    StreamsMember member = existing_or_new_member(group, id);
     member.epoch = value.member_epoch;
     member.previous_epoch = value.previous_member_epoch;
     const bool is_known = value.state >= 1 && value.state <= 3;
@@ -111,7 +111,7 @@ struct ChangeOfStreamsGroup {
   void operator()(const StreamsGroupTopologyValue& value) const {
     group.topology = std::make_shared<const Topology>(value);
     group.plan = nullptr;
-    group.checked_topics = 0;
+    group.checked_topics_version = 0;
   }
 };
 
@@ -138,20 +138,20 @@ std::string_view state_name(const StreamsGroup& group) {
   if (group.topology == nullptr || group.topology->epoch != group.validated_topology_epoch) return "NotReady";
   if (group.epoch > group.target_epoch) return "Assigning";
   const bool is_stable = std::ranges::all_of(
-      group.members, [&](const auto& one) { return one.second->is_reconciled_to(group.target_epoch); });
+      group.members, [&](const auto& entry) { return entry.second->is_reconciled_to(group.target_epoch); });
   return is_stable ? "Stable" : "Reconciling";
 }
 
 bool is_subscribed(const StreamsGroup& group, std::string_view topic) {
   if (group.members.empty() || group.topology == nullptr) return false;
-  return std::ranges::any_of(group.topology->subtopologies, [&](const auto& one) {
-    return std::ranges::count(one.source_topics, topic) > 0 ||
-           std::ranges::count(one.repartition_source_topics, topic, &Topology::TopicInfo::name) > 0;
+  return std::ranges::any_of(group.topology->subtopologies, [&](const auto& subtopology) {
+    return std::ranges::count(subtopology.source_topics, topic) > 0 ||
+           std::ranges::count(subtopology.repartition_source_topics, topic, &Topology::TopicInfo::name) > 0;
   });
 }
 
 void apply(StreamsGroup& group, const StreamsGroupRecord& record) {
-  if (record.value) return std::visit(ChangeOfStreamsGroup{group, record.part}, *record.value);
+  if (record.value) return std::visit(StreamsRecordApplier{group, record.part}, *record.value);
   switch (record.type) {
     case StreamsGroupMemberMetadataValue::record_type:
       remove_member(group, record.part);
@@ -164,8 +164,8 @@ void apply(StreamsGroup& group, const StreamsGroupRecord& record) {
       group.target.erase(record.part);
       break;
     case StreamsGroupCurrentMemberAssignmentValue::record_type:
-      if (const StreamsMemberPtr known = group.find(record.part)) {
-        StreamsMember member = *known;
+      if (const StreamsMemberPtr existing = group.find(record.part)) {
+        StreamsMember member = *existing;
         member.epoch = member.previous_epoch = -1;
         member.assigned = member.revoking = {};
         put_member(group, std::move(member));
@@ -271,7 +271,7 @@ void StreamsGroupChange::delete_group() {
     write({type, "", std::nullopt});
 }
 
-void StreamsGroupChange::write_first(std::vector<CoordinatorRecord> records) {
+void StreamsGroupChange::prepend_records(std::vector<CoordinatorRecord> records) {
   records_.insert(records_.begin(), std::make_move_iterator(records.begin()), std::make_move_iterator(records.end()));
 }
 

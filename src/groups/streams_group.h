@@ -58,8 +58,8 @@ struct StreamsMember {
   int32_t epoch = 0;
   int32_t previous_epoch = 0;
   StreamsMemberState state = StreamsMemberState::stable;
-  HeldTasks assigned;
-  HeldTasks revoking;  // pending revocation
+  AssignedTasks assigned;
+  AssignedTasks revoking;  // pending revocation
   friend bool operator==(const StreamsMember&, const StreamsMember&) = default;
 
   [[nodiscard]] bool is_reconciled_to(int32_t target_epoch) const {
@@ -73,8 +73,8 @@ using AssignmentConfigs = std::map<std::string, std::string>;
 // The progress of a member's local state, as reported per task: the sum of its changelog offsets and the sum of its
 // changelog end offsets.
 struct TaskOffsets {
-  std::map<TaskId, int64_t> at;
-  std::map<TaskId, int64_t> end;
+  std::map<TaskId, int64_t> offsets;
+  std::map<TaskId, int64_t> end_offsets;
 };
 using TaskOffsetsPtr = std::shared_ptr<const TaskOffsets>;
 
@@ -93,11 +93,11 @@ struct StreamsGroup {
   PersistentMap<std::string, TasksPtr> target;             // by member
 
   // Not persisted.
-  uint64_t checked_topics = 0;  // TopicView version when `plan` was computed; 0: not computed
-  TopologyPlanPtr plan;         // the topology resolved against topic metadata
-  int64_t first_join_ms = 0;    // when the first member joined; starts the initial rebalance delay
-  std::string shutdown_by;      // the member that requested an application shutdown; empty if none
-  int32_t endpoint_epoch = 0;   // bumped when an endpoint or its tasks change
+  uint64_t checked_topics_version = 0;  // TopicView version when `plan` was computed; 0: not computed
+  TopologyPlanPtr plan;                 // the topology resolved against topic metadata
+  int64_t first_join_ms = 0;            // when the first member joined; starts the initial rebalance delay
+  std::string shutdown_requested_by;    // the member that requested an application shutdown; empty if none
+  int32_t endpoint_epoch = 0;           // bumped when an endpoint or its tasks change
   PersistentMap<std::string, TaskOffsetsPtr> offsets;  // by member
 
   // Null if there is no such member.
@@ -138,7 +138,7 @@ class StreamsGroupChange {
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] const StreamsGroup& group() const { return group_; }
   // Mutable access, only for the fields that are not persisted.
-  [[nodiscard]] StreamsGroup& unstored() { return group_; }
+  [[nodiscard]] StreamsGroup& transient_state() { return group_; }
 
   void write_member(const StreamsMember& member);      // member metadata
   void write_assignment(const StreamsMember& member);  // member epoch and current assignment
@@ -151,7 +151,7 @@ class StreamsGroupChange {
   void delete_member(const std::string& member_id);
   void delete_group();
   // Prepends records of another group type that belong to the same change.
-  void write_first(std::vector<CoordinatorRecord> records);
+  void prepend_records(std::vector<CoordinatorRecord> records);
 
   [[nodiscard]] bool is_empty() const { return records_.empty(); }
   [[nodiscard]] std::vector<CoordinatorRecord> take_records() { return std::move(records_); }

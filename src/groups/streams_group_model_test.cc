@@ -14,9 +14,9 @@
 namespace moldau::groups {
 namespace {
 
-class StreamsStory {
+class StreamsScenario {
  public:
-  explicit StreamsStory(uint32_t seed) : random_(seed), standbys_(static_cast<int32_t>(seed % 3)), world_(config()) {
+  explicit StreamsScenario(uint32_t seed) : random_(seed), standbys_(static_cast<int32_t>(seed % 3)), world_(config()) {
     for (const char* topic : {"lines", "words", "counts"}) world_.put_topic(topic, partitions);
     for (int i = 0; i < 5; ++i) add_client();
   }
@@ -24,24 +24,24 @@ class StreamsStory {
   void run(int steps) {
     for (int i = 0; i < steps && !::testing::Test::HasFailure(); ++i) {
       step();
-      take_answers();
+      process_responses();
       if (!is_holding_) check_tasks();
     }
-    calm_down();
+    check_convergence();
   }
 
  private:
   static constexpr int32_t partitions = 5;
   struct Client {
     StreamsClient thread;
-    ReplyToken waiting = 0;  // 0 if no request is in flight
+    ReplyToken pending_token = 0;  // 0 if no request is in flight
   };
   GroupConfig config() const {
-    GroupConfig config = eager_streams();
+    GroupConfig config = no_delay_streams_config();
     config.streams.num_standby_replicas.value = standbys_;
     return config;
   }
-  int pick(int below) { return static_cast<int>(random_() % static_cast<uint32_t>(below)); }
+  int pick(int bound) { return static_cast<int>(random_() % static_cast<uint32_t>(bound)); }
   void add_client() {
     const std::string id = "member-" + std::to_string(++last_id_);
     clients_.push_back({{world_, id, "process-" + std::to_string(pick(3))}});
@@ -53,11 +53,11 @@ class StreamsStory {
       case 0:  // the thread crashes without leaving the group and is replaced
         client.thread.id = "member-" + std::to_string(++last_id_);
         client.thread.epoch = 0;
-        client.thread.has = {};
-        client.waiting = 0;
+        client.thread.owned = {};
+        client.pending_token = 0;
         break;
       case 1:
-        if (client.waiting == 0 && !is_holding_) client.thread.leave();
+        if (client.pending_token == 0 && !is_holding_) client.thread.leave();
         break;
       case 2:
         is_holding_ = true;
@@ -80,17 +80,17 @@ class StreamsStory {
         world_.advance(pick(5'000));
         break;
       default:
-        if (client.waiting == 0) client.waiting = world_.send(client.thread.request(), 1);
+        if (client.pending_token == 0) client.pending_token = world_.send(client.thread.request(), 1);
     }
   }
-  void take_answers() {
+  void process_responses() {
     for (Client& client : clients_) {
-      if (client.waiting == 0 || !world_.answered(client.waiting)) continue;
-      const auto answer = world_.answer<StreamsHeartbeatAnswer>(client.waiting);
-      client.waiting = 0;
+      if (client.pending_token == 0 || !world_.has_response(client.pending_token)) continue;
+      const auto heartbeat_result = world_.take_response<StreamsHeartbeatResult>(client.pending_token);
+      client.pending_token = 0;
       const bool is_lost = pick(20) == 0;
-      const bool may_repeat = answer.response.error_code == ErrorCode::coordinator_not_available;
-      if (!is_lost && !may_repeat) client.thread.take(answer.response);
+      const bool is_retriable = heartbeat_result.response.error_code == ErrorCode::coordinator_not_available;
+      if (!is_lost && !is_retriable) client.thread.handle_response(heartbeat_result.response);
     }
   }
   // Simulates a crash: held appends are never written, and in-flight requests get no response.
@@ -98,13 +98,13 @@ class StreamsStory {
     is_holding_ = false;
     world_.release_hold_without_writing();
     world_.restart();
-    for (Client& client : clients_) client.waiting = 0;
+    for (Client& client : clients_) client.pending_token = 0;
   }
 
   protocol::StreamsGroupDescribeResponse::DescribedGroup describe() {
     protocol::StreamsGroupDescribeRequest request;
     request.group_ids = {"g"};
-    return world_.ask<protocol::StreamsGroupDescribeResponse>(request, 1).groups.at(0);
+    return world_.round_trip<protocol::StreamsGroupDescribeResponse>(request, 1).groups.at(0);
   }
   // Ignores members that the coordinator has removed, since they may not have dropped their tasks yet.
   void check_tasks() {
@@ -115,23 +115,23 @@ class StreamsStory {
     for (const Client& client : clients_) {
       const StreamsClient& thread = client.thread;
       if (!members.contains(thread.id) || thread.epoch == 0) continue;
-      for (const TaskId& task : thread.has.active)
+      for (const TaskId& task : thread.owned.active)
         EXPECT_TRUE(active.insert(task).second) << "two members run task " << task.subtopology << "_" << task.partition;
-      for (const TaskSet* tasks : {&thread.has.active, &thread.has.standby})
+      for (const TaskSet* tasks : {&thread.owned.active, &thread.owned.standby})
         for (const TaskId& task : *tasks)
           EXPECT_TRUE(by_process[thread.process].insert(task).second)
               << thread.process << " has task " << task.subtopology << "_" << task.partition << " twice";
     }
   }
-  void calm_down() {
+  void check_convergence() {
     is_holding_ = false;
     world_.release();
-    take_answers();
+    process_responses();
     for (int round = 0; round < 25; ++round) {
       world_.advance(5'000);
       for (Client& client : clients_) {
-        if (client.waiting == 0) client.waiting = world_.send(client.thread.request(), 1);
-        take_answers();
+        if (client.pending_token == 0) client.pending_token = world_.send(client.thread.request(), 1);
+        process_responses();
       }
     }
     EXPECT_EQ(describe().group_state, "Stable");
@@ -139,8 +139,8 @@ class StreamsStory {
     size_t standby = 0;
     std::set<std::string> processes;
     for (const Client& client : clients_) {
-      active += client.thread.has.active.size();
-      standby += client.thread.has.standby.size();
+      active += client.thread.owned.active.size();
+      standby += client.thread.owned.standby.size();
       processes.insert(client.thread.process);
     }
     EXPECT_EQ(active, 2U * partitions);
@@ -163,7 +163,7 @@ class StreamsGroupModel : public ::testing::TestWithParam<uint32_t> {};
 
 TEST_P(StreamsGroupModel, each_task_has_one_active_owner) {
   SCOPED_TRACE("seed " + std::to_string(GetParam()));
-  StreamsStory(GetParam()).run(500);
+  StreamsScenario(GetParam()).run(500);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, StreamsGroupModel,

@@ -29,7 +29,7 @@ bool has_any(const std::optional<std::vector<Tasks>>& tasks) {
   return tasks && !tasks->empty();
 }
 
-result<void, Refusal> validate_first(const StreamsGroupHeartbeatRequest& request) {
+result<void, GroupError> validate_join(const StreamsGroupHeartbeatRequest& request) {
   if (request.rebalance_timeout_ms == -1) return invalid("RebalanceTimeoutMs must be provided in first request.");
   if (has_any(request.active_tasks)) return invalid("ActiveTasks must be empty when (re-)joining.");
   if (has_any(request.standby_tasks)) return invalid("StandbyTasks must be empty when (re-)joining.");
@@ -38,13 +38,13 @@ result<void, Refusal> validate_first(const StreamsGroupHeartbeatRequest& request
   for (const auto& subtopology : request.topology->subtopologies)
     for (const auto& topic : subtopology.state_changelog_topics)
       if (topic.partitions != 0)
-        return refuse(ErrorCode::streams_invalid_topology,
+        return reject(ErrorCode::streams_invalid_topology,
                       fmt::format("Changelog topic {} must have an undefined partition count, but it is set to {}.",
                                   topic.name, topic.partitions));
   return {};
 }
 
-result<void, Refusal> validate(const StreamsGroupHeartbeatRequest& request) {
+result<void, GroupError> validate(const StreamsGroupHeartbeatRequest& request) {
   if (request.topology)
     for (const auto& subtopology : request.topology->subtopologies)
       if (!subtopology.source_topic_regex.empty())
@@ -56,7 +56,7 @@ result<void, Refusal> validate(const StreamsGroupHeartbeatRequest& request) {
   if (is_blank(request.group_id)) return invalid("GroupId can't be empty.");
   if (request.instance_id && is_blank(*request.instance_id)) return invalid("InstanceId can't be empty.");
   if (request.rack_id && is_blank(*request.rack_id)) return invalid("RackId can't be empty.");
-  if (request.member_epoch == 0) MOLDAU_CHECK(validate_first(request));
+  if (request.member_epoch == 0) MOLDAU_CHECK(validate_join(request));
   if (request.member_epoch == static_leave_epoch && !request.instance_id) return invalid("InstanceId can't be null.");
   if (request.member_epoch < static_leave_epoch)
     return invalid(fmt::format("MemberEpoch is {}, but must be greater than or equal to -2.", request.member_epoch));
@@ -67,66 +67,69 @@ result<void, Refusal> validate(const StreamsGroupHeartbeatRequest& request) {
   return {};
 }
 
-std::optional<Tasks> owned_by(const StreamsGroupHeartbeatRequest& request) {
+std::optional<Tasks> reported_tasks(const StreamsGroupHeartbeatRequest& request) {
   if (!request.active_tasks) return std::nullopt;
   return Tasks{tasks_in(*request.active_tasks), tasks_in(*request.standby_tasks), tasks_in(*request.warmup_tasks)};
 }
 
 // Starts a change to the request's group. A joining member may create the group or convert an empty classic group.
-result<StreamsGroupChange, Refusal> open_group(Turn& turn, const StreamsGroupHeartbeatRequest& request) {
+result<StreamsGroupChange, GroupError> open_group(Turn& turn, const StreamsGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
   const Group* group = find_group(turn.shard, id);
   const bool is_joining = request.member_epoch == 0;
   if (group == nullptr) {
     if (is_joining) return StreamsGroupChange(id, {});
-    return refuse(ErrorCode::group_id_not_found, fmt::format("Streams group {} not found.", id));
+    return reject(ErrorCode::group_id_not_found, fmt::format("Streams group {} not found.", id));
   }
   if (const auto* streams = std::get_if<StreamsGroup>(&group->kind)) return StreamsGroupChange(id, *streams);
   const auto* classic = std::get_if<ClassicGroup>(&group->kind);
   if (!is_joining || classic == nullptr || classic->state != ClassicState::empty)
-    return refuse(ErrorCode::group_id_not_found, fmt::format("Group {} is not a streams group.", id));
+    return reject(ErrorCode::group_id_not_found, fmt::format("Group {} is not a streams group.", id));
   StreamsGroupChange change(id, {});
-  change.write_first({group_tombstone(id)});
+  change.prepend_records({group_tombstone(id)});
   return change;
 }
 
-result<void, Refusal> check_epoch(const StreamsMember& member, const StreamsGroupHeartbeatRequest& request) {
+result<void, GroupError> check_epoch(const StreamsMember& member, const StreamsGroupHeartbeatRequest& request) {
   const int32_t epoch = request.member_epoch;
   if (epoch == 0 || epoch == member.epoch) return {};
   // The response that carried the current epoch may have been lost. Accepting the previous epoch is safe as long as the
   // member owns no tasks outside its current assignment.
   if (epoch < member.epoch && epoch == member.previous_epoch) {
-    const std::optional<Tasks> owned = owned_by(request);
-    const HeldTasks& assigned = member.assigned;
-    if (owned && std::ranges::all_of(owned->active, [&](const TaskId& one) { return assigned.active.contains(one); }) &&
+    const std::optional<Tasks> owned = reported_tasks(request);
+    const AssignedTasks& assigned = member.assigned;
+    if (owned &&
+        std::ranges::all_of(owned->active, [&](const TaskId& task_id) { return assigned.active.contains(task_id); }) &&
         std::ranges::includes(assigned.standby, owned->standby) &&
         std::ranges::includes(assigned.warmup, owned->warmup))
       return {};
   }
-  return refuse(ErrorCode::fenced_member_epoch,
+  return reject(ErrorCode::fenced_member_epoch,
                 fmt::format("The streams group member has a {} member epoch ({}) than the one known by the group "
                             "coordinator ({}). The member must abandon all its partitions and rejoin.",
                             epoch > member.epoch ? "greater" : "smaller", epoch, member.epoch));
 }
 
-std::unexpected<Refusal> unknown_member(const StreamsGroupHeartbeatRequest& request) {
-  return refuse(ErrorCode::unknown_member_id,
+std::unexpected<GroupError> unknown_member(const StreamsGroupHeartbeatRequest& request) {
+  return reject(ErrorCode::unknown_member_id,
                 fmt::format("Member {} is not a member of group {}.", request.member_id, request.group_id));
 }
 
-result<StreamsMemberPtr, Refusal> find_static(const StreamsGroup& group, const StreamsGroupHeartbeatRequest& request) {
+result<StreamsMemberPtr, GroupError> find_static(const StreamsGroup& group,
+                                                 const StreamsGroupHeartbeatRequest& request) {
   const StreamsMemberPtr member = group.find_static(request.instance_id);
   if (member == nullptr)
-    return refuse(ErrorCode::unknown_member_id, fmt::format("Instance id {} is unknown.", *request.instance_id));
+    return reject(ErrorCode::unknown_member_id, fmt::format("Instance id {} is unknown.", *request.instance_id));
   if (member->id != request.member_id)
-    return refuse(ErrorCode::fenced_instance_id, fmt::format("Static member {} with instance id {} was fenced by "
+    return reject(ErrorCode::fenced_instance_id, fmt::format("Static member {} with instance id {} was fenced by "
                                                              "member {}.",
                                                              request.member_id, *request.instance_id, member->id));
   return member;
 }
 
 // Replaces a static member with a joining member that has the same instance id. The new member inherits its tasks.
-StreamsMember take_over(StreamsGroupChange& change, const StreamsMember& replaced, const std::string& member_id) {
+StreamsMember replace_static_streams_member(StreamsGroupChange& change, const StreamsMember& replaced,
+                                            const std::string& member_id) {
   const TasksPtr target = change.group().target_of(replaced.id);
   StreamsMember joining = replaced;
   joining.id = member_id;
@@ -139,30 +142,31 @@ StreamsMember take_over(StreamsGroupChange& change, const StreamsMember& replace
 }
 
 // Returns the existing member, or a new one if it is joining.
-result<StreamsMember, Refusal> find_or_make_member(StreamsGroupChange& change,
-                                                   const StreamsGroupHeartbeatRequest& request) {
+result<StreamsMember, GroupError> find_or_create_member(StreamsGroupChange& change,
+                                                        const StreamsGroupHeartbeatRequest& request) {
   const StreamsGroup& group = change.group();
   const bool is_joining = request.member_epoch == 0;
-  StreamsMemberPtr known;
+  StreamsMemberPtr existing;
   if (!request.instance_id) {
-    known = group.find(request.member_id);
-    if (known == nullptr && !is_joining) return unknown_member(request);
+    existing = group.find(request.member_id);
+    if (existing == nullptr && !is_joining) return unknown_member(request);
   } else if (!is_joining) {
-    MOLDAU_TRY(known, find_static(group, request));
+    MOLDAU_TRY(existing, find_static(group, request));
   } else if (const StreamsMemberPtr before = group.find_static(request.instance_id)) {
-    if (before->epoch == static_leave_epoch) return take_over(change, *before, request.member_id);
-    return refuse(ErrorCode::unreleased_instance_id,
+    if (before->epoch == static_leave_epoch) return replace_static_streams_member(change, *before, request.member_id);
+    return reject(ErrorCode::unreleased_instance_id,
                   fmt::format("Static member {} with instance id {} cannot join the group because the instance id is "
                               "owned by {} member.",
                               request.member_id, *request.instance_id, before->id));
   }
-  if (known == nullptr) return StreamsMember{.id = request.member_id};
-  MOLDAU_CHECK(check_epoch(*known, request));
-  return *known;
+  if (existing == nullptr) return StreamsMember{.id = request.member_id};
+  MOLDAU_CHECK(check_epoch(*existing, request));
+  return *existing;
 }
 
 // Returns the member updated from the request. Null request fields mean unchanged.
-StreamsMember updated(const StreamsMember& before, const StreamsGroupHeartbeatRequest& request, const Call& call) {
+StreamsMember updated_streams_member(const StreamsMember& before, const StreamsGroupHeartbeatRequest& request,
+                                     const Call& call) {
   StreamsMember member = before;
   if (request.instance_id) member.instance_id = request.instance_id;
   if (request.rack_id) member.rack_id = request.rack_id;
@@ -183,39 +187,39 @@ StreamsMember updated(const StreamsMember& before, const StreamsGroupHeartbeatRe
 }
 
 // A static member that merely rejoins from a new address does not need a new assignment.
-bool matters_for_assignment(const StreamsMember& before, const StreamsMember& after) {
+bool affects_assignment(const StreamsMember& before, const StreamsMember& after) {
   return !after.instance_id || before.topology_epoch != after.topology_epoch || before.rack_id != after.rack_id ||
          before.client_tags != after.client_tags || before.process_id != after.process_id;
 }
 
 // The first member to join initializes the topology.
-result<void, Refusal> update_topology(StreamsGroupChange& change, const StreamsGroupHeartbeatRequest& request) {
-  const TopologyPtr known = change.group().topology;
+result<void, GroupError> update_topology(StreamsGroupChange& change, const StreamsGroupHeartbeatRequest& request) {
+  const TopologyPtr existing = change.group().topology;
   if (!request.topology) {
-    if (known == nullptr) return invalid("The group has no topology. The member must rejoin.");
+    if (existing == nullptr) return invalid("The group has no topology. The member must rejoin.");
     return {};
   }
-  const Topology sent = stored_topology(*request.topology);
-  if (sent.epoch < 0) return invalid("Topology epoch must be non-negative.");
-  if (known == nullptr)
-    change.write_topology(sent);
-  else if (known->epoch <= sent.epoch && !is_same(*known, sent))
+  const Topology topology = stored_topology(*request.topology);
+  if (topology.epoch < 0) return invalid("Topology epoch must be non-negative.");
+  if (existing == nullptr)
+    change.write_topology(topology);
+  else if (existing->epoch <= topology.epoch && !is_same_topology(*existing, topology))
     return invalid("Topology updates are not supported yet.");
   return {};
 }
 
 // Whether the member missed a response with a new assignment. Kafka does not resend the assignment in this case, which
 // leaves the tasks unprocessed.
-bool has_missed_tasks(const StreamsMember& member, int32_t known_epoch, const std::optional<Tasks>& owned) {
-  if (known_epoch != member.epoch) return true;
-  const HeldTasks& assigned = member.assigned;
-  return owned &&
-         !(std::ranges::all_of(assigned.active, [&](const auto& one) { return owned->active.contains(one.first); }) &&
-           std::ranges::includes(owned->standby, assigned.standby) &&
-           std::ranges::includes(owned->warmup, assigned.warmup));
+bool has_missed_tasks(const StreamsMember& member, int32_t request_epoch, const std::optional<Tasks>& owned) {
+  if (request_epoch != member.epoch) return true;
+  const AssignedTasks& assigned = member.assigned;
+  return owned && !(std::ranges::all_of(assigned.active,
+                                        [&](const auto& entry) { return owned->active.contains(entry.first); }) &&
+                    std::ranges::includes(owned->standby, assigned.standby) &&
+                    std::ranges::includes(owned->warmup, assigned.warmup));
 }
 
-result<void, Refusal> check_tasks(const TopologyPlan& plan, const std::optional<Tasks>& owned) {
+result<void, GroupError> check_tasks(const TopologyPlan& plan, const std::optional<Tasks>& owned) {
   if (!owned || plan.problem) return {};
   for (const TaskSet* tasks : {&owned->active, &owned->standby, &owned->warmup})
     for (const TaskId& task : *tasks) {
@@ -229,35 +233,35 @@ result<void, Refusal> check_tasks(const TopologyPlan& plan, const std::optional<
   return {};
 }
 
-result<std::map<TaskId, int64_t>, Refusal> offsets_in(
+result<std::map<TaskId, int64_t>, GroupError> offsets_in(
     const std::vector<StreamsGroupHeartbeatRequest::TaskOffset>& reported) {
   std::map<TaskId, int64_t> offsets;
-  for (const auto& one : reported)
-    if (!offsets.emplace(TaskId{one.subtopology_id, one.partition}, one.offset).second)
+  for (const auto& entry : reported)
+    if (!offsets.emplace(TaskId{entry.subtopology_id, entry.partition}, entry.offset).second)
       return invalid(fmt::format("Task offsets contain a duplicate entry for subtopology {} and partition {}.",
-                                 one.subtopology_id, one.partition));
+                                 entry.subtopology_id, entry.partition));
   return offsets;
 }
 
-result<void, Refusal> note_offsets(StreamsGroupChange& change, const StreamsGroupHeartbeatRequest& request) {
+result<void, GroupError> record_task_offsets(StreamsGroupChange& change, const StreamsGroupHeartbeatRequest& request) {
   if (!request.task_offsets && !request.task_end_offsets) return {};
-  auto& all = change.unstored().offsets;
-  const TaskOffsetsPtr* before = all.find(request.member_id);
+  auto& offsets_by_member = change.transient_state().offsets;
+  const TaskOffsetsPtr* before = offsets_by_member.find(request.member_id);
   TaskOffsets offsets = before == nullptr ? TaskOffsets{} : **before;
   if (request.task_offsets) {
-    MOLDAU_TRY(offsets.at, offsets_in(*request.task_offsets));
+    MOLDAU_TRY(offsets.offsets, offsets_in(*request.task_offsets));
   }
   if (request.task_end_offsets) {
-    MOLDAU_TRY(offsets.end, offsets_in(*request.task_end_offsets));
+    MOLDAU_TRY(offsets.end_offsets, offsets_in(*request.task_end_offsets));
   }
-  all.insert_or_assign(request.member_id, std::make_shared<const TaskOffsets>(std::move(offsets)));
+  offsets_by_member.insert_or_assign(request.member_id, std::make_shared<const TaskOffsets>(std::move(offsets)));
   return {};
 }
 
 void add_status(StreamsGroupHeartbeatResponse& response, StreamsStatus status, std::string detail) {
-  auto& one = response.status->emplace_back();
-  one.status_code = static_cast<int8_t>(status);
-  one.status_detail = std::move(detail);
+  auto& entry = response.status->emplace_back();
+  entry.status_code = static_cast<int8_t>(status);
+  entry.status_detail = std::move(detail);
 }
 
 // Lists the rack.aware.assignment.tags that this member has not set.
@@ -271,18 +275,18 @@ std::string missing_tags(const AssignmentConfigs& configs, const StreamsMember& 
 }
 
 void add_statuses(StreamsGroupHeartbeatResponse& response, const StreamsGroup& group, const StreamsMember& member,
-                  const std::optional<std::string>& delay, int16_t version) {
+                  const std::optional<std::string>& delay_reason, int16_t version) {
   if (member.topology_epoch < group.topology->epoch)
     add_status(response, StreamsStatus::stale_topology,
                fmt::format("The member's topology epoch {} is behind the group's topology epoch {}.",
                            member.topology_epoch, group.topology->epoch));
-  if (delay) add_status(response, StreamsStatus::assignment_delayed, *delay);
+  if (delay_reason) add_status(response, StreamsStatus::assignment_delayed, *delay_reason);
   if (group.plan->problem) add_status(response, group.plan->problem->status, group.plan->problem->detail);
-  if (!group.shutdown_by.empty())
+  if (!group.shutdown_requested_by.empty())
     add_status(response, StreamsStatus::shutdown_application,
                fmt::format("Streams group member {} encountered a fatal error and requested a shutdown for the entire "
                            "application.",
-                           group.shutdown_by));
+                           group.shutdown_requested_by));
   const std::string tags = version >= 1 ? missing_tags(group.assignment_configs, member) : "";
   if (!tags.empty())
     add_status(response, StreamsStatus::missing_client_tags,
@@ -292,52 +296,54 @@ void add_statuses(StreamsGroupHeartbeatResponse& response, const StreamsGroup& g
 }
 
 int64_t acceptable_recovery_lag(const Turn& turn, const std::string& group_id) {
-  const int64_t otherwise = turn.shard.config.streams.acceptable_recovery_lag;
+  const int64_t default_lag = turn.shard.config.streams.acceptable_recovery_lag;
   const std::string text = metadata::group_setting(turn.shard.topics.image(), group_id,
-                                                   "streams.acceptable.recovery.lag", std::to_string(otherwise));
-  return metadata::parse_integer(text, 0, INT64_MAX).value_or(otherwise);
+                                                   "streams.acceptable.recovery.lag", std::to_string(default_lag));
+  return metadata::parse_integer(text, 0, INT64_MAX).value_or(default_lag);
 }
 
-void reply_when_committed(Turn& turn, const Call& call, InFlight* in_flight, StreamsHeartbeatAnswer answer) {
-  if (in_flight == nullptr) return reply_when_settled(turn, call, std::move(answer));
-  in_flight->replies.push_back({{call.token, std::move(answer)}, call.version});
+void reply_when_committed(Turn& turn, const Call& call, InFlightAppend* in_flight,
+                          StreamsHeartbeatResult heartbeat_result) {
+  if (in_flight == nullptr) return reply_after_commit(turn, call, std::move(heartbeat_result));
+  in_flight->replies.push_back({{call.token, std::move(heartbeat_result)}, call.version});
 }
 
-result<void, Refusal> leave(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
+result<void, GroupError> leave(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
   StreamsGroup* group = find_streams(turn.shard, request.group_id);
   if (group == nullptr)
-    return refuse(ErrorCode::group_id_not_found,
+    return reject(ErrorCode::group_id_not_found,
                   find_group(turn.shard, request.group_id) == nullptr
                       ? fmt::format("Group {} not found.", request.group_id)
                       : fmt::format("Group {} is not a streams group.", request.group_id));
-  if (request.shutdown_application && group->shutdown_by.empty()) group->shutdown_by = request.member_id;
+  if (request.shutdown_application && group->shutdown_requested_by.empty())
+    group->shutdown_requested_by = request.member_id;
   StreamsMemberPtr member = group->find(request.member_id);
   if (request.instance_id) {
     MOLDAU_TRY(member, find_static(*group, request));
   }
   if (member == nullptr) return unknown_member(request);
-  StreamsHeartbeatAnswer answer;
-  answer.response.member_id = request.member_id;
-  answer.response.member_epoch = request.member_epoch;
-  InFlight* in_flight = nullptr;
+  StreamsHeartbeatResult heartbeat_result;
+  heartbeat_result.response.member_id = request.member_id;
+  heartbeat_result.response.member_epoch = request.member_epoch;
+  InFlightAppend* in_flight = nullptr;
   if (request.member_epoch == static_leave_epoch) {
     log_info("streams group {}: static member {} left temporarily", request.group_id, member->id);
-    StreamsMember away = *member;
-    away.epoch = static_leave_epoch;
-    away.revoking = {};
-    for (auto& [task, epoch] : away.assigned.active) epoch = 0;  // lets its replacement commit offsets
+    StreamsMember leaving_member = *member;
+    leaving_member.epoch = static_leave_epoch;
+    leaving_member.revoking = {};
+    for (auto& [task, epoch] : leaving_member.assigned.active) epoch = 0;  // lets its replacement commit offsets
     StreamsGroupChange change(request.group_id, *group);
-    change.write_assignment(away);
+    change.write_assignment(leaving_member);
     in_flight = commit_streams(turn, std::move(change));
   } else {
     log_info("streams group {}: member {} left", request.group_id, member->id);
     in_flight = remove_streams_member(turn, request.group_id, *group, member->id);
   }
-  reply_when_committed(turn, call, in_flight, std::move(answer));
+  reply_when_committed(turn, call, in_flight, std::move(heartbeat_result));
   return {};
 }
 
-result<void, Refusal> serve(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
+result<void, GroupError> serve(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
   MOLDAU_CHECK(validate(request));
   turn.shard.topics.update(turn.shard.image());
   if (request.member_epoch < 0) return leave(turn, call, request);
@@ -347,65 +353,67 @@ result<void, Refusal> serve(Turn& turn, const Call& call, const StreamsGroupHear
   const bool is_joining = request.member_epoch == 0;
   const bool is_known = group.find(request.member_id) != nullptr || group.find_static(request.instance_id) != nullptr;
   if (is_joining && !is_known && std::cmp_greater_equal(group.members.size(), config.max_size))
-    return refuse(ErrorCode::group_max_size_reached,
+    return reject(ErrorCode::group_max_size_reached,
                   fmt::format("The streams group has reached its maximum capacity of {} members.", config.max_size));
-  if (group.members.empty()) change.unstored().first_join_ms = turn.now_ms;
+  if (group.members.empty()) change.transient_state().first_join_ms = turn.now_ms;
 
-  MOLDAU_TRY(const StreamsMember before, find_or_make_member(change, request));
-  const StreamsMember after = updated(before, request, call);
+  MOLDAU_TRY(const StreamsMember before, find_or_create_member(change, request));
+  const StreamsMember after = updated_streams_member(before, request, call);
   const bool is_changed = after != before || group.find(after.id) == nullptr;
   if (is_changed) change.write_member(after);
   MOLDAU_CHECK(update_topology(change, request));
   MOLDAU_TRY(const int64_t metadata_hash, update_plan(turn, change));
-  const std::optional<Tasks> owned = owned_by(request);
+  const std::optional<Tasks> owned = reported_tasks(request);
   MOLDAU_CHECK(check_tasks(*group.plan, owned));
   if (turn.may_assign()) {
-    MOLDAU_CHECK(note_offsets(change, request));
+    MOLDAU_CHECK(record_task_offsets(change, request));
   }
-  update_streams_epoch(turn, change, is_changed && matters_for_assignment(before, after), metadata_hash);
-  const std::optional<std::string> delay = update_streams_target(turn, change);
+  update_streams_epoch(turn, change, is_changed && affects_assignment(before, after), metadata_hash);
+  const std::optional<std::string> delay_reason = update_streams_target(turn, change);
   MOLDAU_CHECK(reconcile_streams_member(turn, change, after.id, owned));
   restart_streams_session(turn, request.group_id, after.id);
   if (!is_known) log_info("streams group {}: member {} joined", request.group_id, after.id);
-  if (request.shutdown_application && group.shutdown_by.empty()) change.unstored().shutdown_by = after.id;
+  if (request.shutdown_application && group.shutdown_requested_by.empty())
+    change.transient_state().shutdown_requested_by = after.id;
 
   const StreamsMemberPtr member = group.find(after.id);
-  const bool has_other_tasks = before.assigned != member->assigned;
-  StreamsHeartbeatAnswer answer;
-  StreamsGroupHeartbeatResponse& response = answer.response;
+  const bool assignment_changed = before.assigned != member->assigned;
+  StreamsHeartbeatResult heartbeat_result;
+  StreamsGroupHeartbeatResponse& response = heartbeat_result.response;
   response.member_id = member->id;
   response.member_epoch = member->epoch;
   response.heartbeat_interval_ms =
       streams_setting(turn, request.group_id, "heartbeat.interval.ms", config.heartbeat_interval_ms);
-  if (delay || !group.plan->missing_topics.empty() || member->state == StreamsMemberState::unreleased_tasks)
+  if (delay_reason || !group.plan->missing_topics.empty() || member->state == StreamsMemberState::unreleased_tasks)
     response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, task_waiting_interval_ms);
   response.task_offset_interval_ms =
       streams_setting(turn, request.group_id, "task.offset.interval.ms", config.task_offset_interval_ms);
   response.acceptable_recovery_lag = acceptable_recovery_lag(turn, request.group_id);
-  if (is_joining || has_other_tasks || has_missed_tasks(before, request.member_epoch, owned)) {
+  if (is_joining || assignment_changed || has_missed_tasks(before, request.member_epoch, owned)) {
     put_tasks(response.active_tasks.emplace(), member->assigned.active);
     put_tasks(response.standby_tasks.emplace(), member->assigned.standby);
     put_tasks(response.warmup_tasks.emplace(), member->assigned.warmup);
   }
-  if (before.endpoint != member->endpoint || (has_other_tasks && member->endpoint)) ++change.unstored().endpoint_epoch;
+  if (before.endpoint != member->endpoint || (assignment_changed && member->endpoint))
+    ++change.transient_state().endpoint_epoch;
   response.endpoint_information_epoch = group.endpoint_epoch;
   if (group.endpoint_epoch != request.endpoint_information_epoch)
     response.partitions_by_user_endpoint = partitions_by_endpoint(group, turn.shard.topics.image());
-  add_statuses(response, group, *member, delay, call.version);
-  answer.missing_topics = group.plan->missing_topics;
-  reply_when_committed(turn, call, commit_streams(turn, std::move(change)), std::move(answer));
+  add_statuses(response, group, *member, delay_reason, call.version);
+  heartbeat_result.missing_topics = group.plan->missing_topics;
+  reply_when_committed(turn, call, commit_streams(turn, std::move(change)), std::move(heartbeat_result));
   return {};
 }
 
 }  // namespace
 
 void streams_heartbeat(Turn& turn, const Call& call, const StreamsGroupHeartbeatRequest& request) {
-  const auto served = serve(turn, call, request);
-  if (served) return;
-  StreamsHeartbeatAnswer answer;
-  answer.response.error_code = served.error().error;
-  answer.response.error_message = served.error().message;
-  reply(turn, call.token, std::move(answer));
+  const auto status = serve(turn, call, request);
+  if (status) return;
+  StreamsHeartbeatResult heartbeat_result;
+  heartbeat_result.response.error_code = status.error().error;
+  heartbeat_result.response.error_message = status.error().message;
+  reply(turn, call.token, std::move(heartbeat_result));
 }
 
 }  // namespace moldau::groups

@@ -16,9 +16,9 @@ constexpr std::string_view standby_config = "num.standby.replicas";
 constexpr std::string_view rack_tags_config = "rack.aware.assignment.tags";
 
 // Whether `time_ms` is less than `interval_ms` ago. False for a future time, since the clock may have been set back.
-bool is_recent(const Turn& turn, int64_t time_ms, int32_t pause_ms) {
+bool is_recent(const Turn& turn, int64_t time_ms, int32_t interval_ms) {
   const int64_t age_ms = turn.now_ms - time_ms;
-  return age_ms >= 0 && age_ms < pause_ms;
+  return age_ms >= 0 && age_ms < interval_ms;
 }
 
 std::string without_spaces(std::string text) {
@@ -29,8 +29,8 @@ std::string without_spaces(std::string text) {
 }  // namespace
 
 int32_t streams_setting(const Turn& turn, const std::string& group_id, const std::string& name,
-                        const metadata::LimitedSetting& broker) {
-  return metadata::group_setting(turn.shard.topics.image(), group_id, "streams." + name, broker);
+                        const metadata::LimitedSetting& broker_default) {
+  return metadata::group_setting(turn.shard.topics.image(), group_id, "streams." + name, broker_default);
 }
 
 AssignmentConfigs assignment_configs(const Turn& turn, const std::string& group_id) {
@@ -45,26 +45,26 @@ AssignmentConfigs assignment_configs(const Turn& turn, const std::string& group_
   return configs;
 }
 
-result<int64_t, Refusal> update_plan(Turn& turn, StreamsGroupChange& change) {
+result<int64_t, GroupError> update_plan(Turn& turn, StreamsGroupChange& change) {
   TopicView& topics = turn.shard.topics;
   const StreamsGroup& group = change.group();
-  if (group.plan != nullptr && group.checked_topics == topics.version()) return group.metadata_hash;
+  if (group.plan != nullptr && group.checked_topics_version == topics.version()) return group.metadata_hash;
   const int64_t hash = topics.hash_of(topics_of(*group.topology));
   if (group.plan == nullptr || hash != group.metadata_hash) {
     auto plan = plan_topology(*group.topology, topics.image());
-    if (!plan) return fail(Refusal{ErrorCode::streams_invalid_topology, std::move(plan).error()});
+    if (!plan) return fail(GroupError{ErrorCode::streams_invalid_topology, std::move(plan).error()});
     if (plan->problem) log_info("streams group {}: {}", change.id(), plan->problem->detail);
-    change.unstored().plan = std::make_shared<const TopologyPlan>(std::move(*plan));
+    change.transient_state().plan = std::make_shared<const TopologyPlan>(std::move(*plan));
   }
-  change.unstored().checked_topics = topics.version();
+  change.transient_state().checked_topics_version = topics.version();
   return hash;
 }
 
-void update_streams_epoch(Turn& turn, StreamsGroupChange& change, bool must_rise, int64_t metadata_hash) {
+void update_streams_epoch(Turn& turn, StreamsGroupChange& change, bool force_bump, int64_t metadata_hash) {
   const StreamsGroup& group = change.group();
   const int32_t validated = group.plan->problem ? -1 : group.topology->epoch;
   AssignmentConfigs configs = assignment_configs(turn, change.id());
-  if (!must_rise && metadata_hash == group.metadata_hash && validated == group.validated_topology_epoch &&
+  if (!force_bump && metadata_hash == group.metadata_hash && validated == group.validated_topology_epoch &&
       configs == group.assignment_configs)
     return;
   change.write_epoch(group.epoch + 1, metadata_hash, validated, std::move(configs));
@@ -74,8 +74,8 @@ void update_streams_epoch(Turn& turn, StreamsGroupChange& change, bool must_rise
 std::optional<std::string> update_streams_target(Turn& turn, StreamsGroupChange& change) {
   const StreamsGroup& group = change.group();
   const metadata::StreamsGroupsConfig& config = turn.shard.config.streams;
-  const auto setting = [&](const std::string& name, const metadata::LimitedSetting& broker) {
-    return streams_setting(turn, change.id(), name, broker);
+  const auto setting = [&](const std::string& name, const metadata::LimitedSetting& broker_default) {
+    return streams_setting(turn, change.id(), name, broker_default);
   };
   if (is_recent(turn, group.first_join_ms, setting("initial.rebalance.delay.ms", config.initial_rebalance_delay_ms)))
     return "Assignment delayed due to the configured initial rebalance delay.";
@@ -98,8 +98,8 @@ std::optional<std::string> update_streams_target(Turn& turn, StreamsGroupChange&
   return std::nullopt;
 }
 
-result<void, Refusal> reconcile_streams_member(Turn& turn, StreamsGroupChange& change, const std::string& member_id,
-                                               const std::optional<Tasks>& owned) {
+result<void, GroupError> reconcile_streams_member(Turn& turn, StreamsGroupChange& change, const std::string& member_id,
+                                                  const std::optional<Tasks>& owned) {
   const StreamsGroup& group = change.group();
   const StreamsMemberPtr member = group.find(member_id);
   if (member->is_reconciled_to(group.target_epoch)) return {};
@@ -108,9 +108,9 @@ result<void, Refusal> reconcile_streams_member(Turn& turn, StreamsGroupChange& c
   const auto next =
       reconcile(*member, {.group = group, .target = *target, .target_epoch = group.target_epoch, .owned = owned});
   if (!next)
-    return fail(Refusal{next.error(),
-                        "The streams group member is in a unknown state. The member must abandon all its "
-                        "tasks and rejoin."});
+    return fail(GroupError{next.error(),
+                           "The streams group member is in a unknown state. The member must abandon all its "
+                           "tasks and rejoin."});
   if (*next == *member) return {};
   change.write_assignment(*next);
   if (next->state == StreamsMemberState::unrevoked_tasks)
@@ -120,7 +120,7 @@ result<void, Refusal> reconcile_streams_member(Turn& turn, StreamsGroupChange& c
   return {};
 }
 
-InFlight* commit_streams(Turn& turn, StreamsGroupChange change) {
+InFlightAppend* commit_streams(Turn& turn, StreamsGroupChange change) {
   if (!change.is_empty()) {
     std::vector<CoordinatorRecord> records = change.take_records();
     return &append_group(turn, change.id(), std::move(records), change.group());
@@ -129,8 +129,8 @@ InFlight* commit_streams(Turn& turn, StreamsGroupChange change) {
   return nullptr;
 }
 
-InFlight* remove_streams_member(Turn& turn, const std::string& group_id, const StreamsGroup& group,
-                                const std::string& member_id) {
+InFlightAppend* remove_streams_member(Turn& turn, const std::string& group_id, const StreamsGroup& group,
+                                      const std::string& member_id) {
   turn.shard.deadlines.cancel_member(group_id, member_id);
   StreamsGroupChange change(group_id, group);
   change.delete_member(member_id);
@@ -155,7 +155,7 @@ void restart_streams_sessions(Turn& turn, const std::string& group_id, const Str
   }
 }
 
-void streams_deadline_passed(Turn& turn, const DeadlineKey& key) {
+void on_streams_timeout(Turn& turn, const DeadlineKey& key) {
   const StreamsGroup* group = find_streams(turn.shard, key.group);
   if (group == nullptr || group->find(key.member) == nullptr) return;
   log_info("streams group {}: removed member {}: it {}", key.group, key.member,

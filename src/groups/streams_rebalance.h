@@ -14,28 +14,28 @@ namespace moldau::groups {
 
 // Returns the group config `streams.<name>`, falling back to the broker default.
 [[nodiscard]] int32_t streams_setting(const Turn& turn, const std::string& group_id, const std::string& name,
-                                      const metadata::LimitedSetting& broker);
+                                      const metadata::LimitedSetting& broker_default);
 // The configs that affect task assignment. Changing one triggers a new assignment.
 [[nodiscard]] AssignmentConfigs assignment_configs(const Turn& turn, const std::string& group_id);
 
 // Resolves the topology against the topic metadata if either has changed. Returns the metadata hash. Fails with
 // STREAMS_INVALID_TOPOLOGY.
-[[nodiscard]] result<int64_t, Refusal> update_plan(Turn& turn, StreamsGroupChange& change);
+[[nodiscard]] result<int64_t, GroupError> update_plan(Turn& turn, StreamsGroupChange& change);
 // Bumps the group epoch if the members (`force_bump`), metadata hash, validated topology epoch or assignment configs
 // have changed.
-void update_streams_epoch(Turn& turn, StreamsGroupChange& change, bool must_rise, int64_t metadata_hash);
+void update_streams_epoch(Turn& turn, StreamsGroupChange& change, bool force_bump, int64_t metadata_hash);
 // Computes a new target assignment if the group epoch has advanced. Returns the reason if the assignment is delayed,
 // otherwise null.
 std::optional<std::string> update_streams_target(Turn& turn, StreamsGroupChange& change);
 // `owned` holds the tasks that the member reported in its heartbeat.
-[[nodiscard]] result<void, Refusal> reconcile_streams_member(Turn& turn, StreamsGroupChange& change,
-                                                             const std::string& member_id,
-                                                             const std::optional<Tasks>& owned);
+[[nodiscard]] result<void, GroupError> reconcile_streams_member(Turn& turn, StreamsGroupChange& change,
+                                                                const std::string& member_id,
+                                                                const std::optional<Tasks>& owned);
 
 // Requests an append of the change's records. If there are none, updates only the transient state and returns null.
-InFlight* commit_streams(Turn& turn, StreamsGroupChange change);
-InFlight* remove_streams_member(Turn& turn, const std::string& group_id, const StreamsGroup& group,
-                                const std::string& member_id);
+InFlightAppend* commit_streams(Turn& turn, StreamsGroupChange change);
+InFlightAppend* remove_streams_member(Turn& turn, const std::string& group_id, const StreamsGroup& group,
+                                      const std::string& member_id);
 void restart_streams_session(Turn& turn, const std::string& group_id, const std::string& member_id);
 
 }  // namespace moldau::groups

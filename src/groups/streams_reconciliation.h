@@ -11,7 +11,7 @@
 
 namespace moldau::groups {
 
-struct StreamsReconciliation {
+struct StreamsReconciliationContext {
   const StreamsGroup& group;
   const Tasks& target;  // this member's target assignment
   int32_t target_epoch = 0;
@@ -22,6 +22,6 @@ struct StreamsReconciliation {
 // Returns the member's next state, which is unchanged if it must wait. Fails with FENCED_MEMBER_EPOCH if the member is
 // in an unknown state, written by a newer release, and may still own tasks.
 [[nodiscard]] result<StreamsMember, ErrorCode> reconcile(const StreamsMember& member,
-                                                         const StreamsReconciliation& towards);
+                                                         const StreamsReconciliationContext& context);
 
 }  // namespace moldau::groups

@@ -26,11 +26,11 @@ struct Tasks {
 };
 
 // A member's current tasks. Each active task maps to the member epoch at which it was assigned.
-struct HeldTasks {
+struct AssignedTasks {
   std::map<TaskId, int32_t> active;
   TaskSet standby;
   TaskSet warmup;
-  friend bool operator==(const HeldTasks&, const HeldTasks&) = default;
+  friend bool operator==(const AssignedTasks&, const AssignedTasks&) = default;
 
   [[nodiscard]] bool is_empty() const { return active.empty() && standby.empty() && warmup.empty(); }
 };
@@ -44,21 +44,21 @@ const TaskId& task_of(const std::pair<const TaskId, Value>& entry) {
 
 // Converts from the wire format, which lists partitions per subtopology.
 template <class TaskIds>
-TaskSet tasks_in(const TaskIds& listed) {
+TaskSet tasks_in(const TaskIds& entries) {
   TaskSet tasks;
-  for (const auto& one : listed)
-    for (const int32_t partition : one.partitions) tasks.insert({one.subtopology_id, partition});
+  for (const auto& entry : entries)
+    for (const int32_t partition : entry.partitions) tasks.insert({entry.subtopology_id, partition});
   return tasks;
 }
 
 // Adds `tasks`, a TaskSet or a map of tasks, to an empty list.
 template <class TaskIds, class Set>
-void put_tasks(TaskIds& listed, const Set& tasks) {
+void put_tasks(TaskIds& entries, const Set& tasks) {
   for (const auto& entry : tasks) {
     const auto& [subtopology, partition] = task_of(entry);
-    if (listed.empty() || listed.back().subtopology_id != subtopology)
-      listed.emplace_back().subtopology_id = subtopology;
-    listed.back().partitions.push_back(partition);
+    if (entries.empty() || entries.back().subtopology_id != subtopology)
+      entries.emplace_back().subtopology_id = subtopology;
+    entries.back().partitions.push_back(partition);
   }
 }
 

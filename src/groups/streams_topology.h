@@ -59,9 +59,9 @@ using TopologyPlanPtr = std::shared_ptr<const TopologyPlan>;
 [[nodiscard]] result<TopologyPlan, std::string> plan_topology(const Topology& topology,
                                                               const metadata::MetadataImage& image);
 
-[[nodiscard]] Topology stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& sent);
+[[nodiscard]] Topology stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& source);
 // Whether the topologies are equal, ignoring subtopology order.
-[[nodiscard]] bool is_same(const Topology& a, const Topology& b);
+[[nodiscard]] bool is_same_topology(const Topology& a, const Topology& b);
 // All source and internal topics of the topology, whether or not they exist.
 [[nodiscard]] std::set<std::string> topics_of(const Topology& topology);
 

@@ -15,39 +15,40 @@ using testing::Pair;
 
 struct Planning : testing::Test {
   TopologyPlan plan(const StreamsRequest::Topology& topology) {
-    auto planned = plan_topology(stored_topology(topology), world.image());
-    if (planned) return std::move(*planned);
-    TopologyPlan refused;
-    refused.problem = {StreamsStatus::stale_topology, planned.error()};
-    return refused;
+    auto topology_plan = plan_topology(stored_topology(topology), world.image());
+    if (topology_plan) return std::move(*topology_plan);
+    TopologyPlan invalid_plan;
+    invalid_plan.problem = {StreamsStatus::stale_topology, topology_plan.error()};
+    return invalid_plan;
   }
   TestWorld world;
 };
 
 TEST_F(Planning, derives_partition_counts_of_repartition_and_changelog_topics) {
   world.put_topic("lines", 5);
-  const TopologyPlan planned = plan(word_count());
-  EXPECT_THAT(planned.internal_topics, ElementsAre(Pair("counts", 5), Pair("words", 5)));
-  EXPECT_EQ(planned.problem->detail, "Internal topics are missing: words, counts");
-  EXPECT_EQ(planned.subtopologies.at("1").tasks, 5);
-  EXPECT_TRUE(planned.subtopologies.at("1").is_stateful);
-  EXPECT_FALSE(planned.subtopologies.at("0").is_stateful);
+  const TopologyPlan topology_plan = plan(word_count());
+  EXPECT_THAT(topology_plan.internal_topics, ElementsAre(Pair("counts", 5), Pair("words", 5)));
+  EXPECT_EQ(topology_plan.problem->detail, "Internal topics are missing: words, counts");
+  EXPECT_EQ(topology_plan.subtopologies.at("1").tasks, 5);
+  EXPECT_TRUE(topology_plan.subtopologies.at("1").is_stateful);
+  EXPECT_FALSE(topology_plan.subtopologies.at("0").is_stateful);
 }
 
 TEST_F(Planning, reports_missing_source_topics) {
-  const TopologyPlan planned = plan(word_count());
-  EXPECT_EQ(planned.problem->status, StreamsStatus::missing_source_topics);
-  EXPECT_EQ(planned.problem->detail, "Source topics lines are missing.");
-  EXPECT_THAT(planned.missing_topics, IsEmpty());
+  const TopologyPlan topology_plan = plan(word_count());
+  EXPECT_EQ(topology_plan.problem->status, StreamsStatus::missing_source_topics);
+  EXPECT_EQ(topology_plan.problem->detail, "Source topics lines are missing.");
+  EXPECT_THAT(topology_plan.missing_topics, IsEmpty());
 }
 
 TEST_F(Planning, rejects_an_internal_topic_with_the_wrong_partition_count) {
   world.put_topic("lines", 5);
   world.put_topic("counts", 4);
-  const TopologyPlan planned = plan(word_count());
-  EXPECT_EQ(planned.problem->status, StreamsStatus::incorrectly_partitioned_topics);
-  EXPECT_EQ(planned.problem->detail, "Existing topic counts has different number of partitions: expected 5, found 4");
-  EXPECT_THAT(planned.missing_topics, IsEmpty());
+  const TopologyPlan topology_plan = plan(word_count());
+  EXPECT_EQ(topology_plan.problem->status, StreamsStatus::incorrectly_partitioned_topics);
+  EXPECT_EQ(topology_plan.problem->detail,
+            "Existing topic counts has different number of partitions: expected 5, found 4");
+  EXPECT_THAT(topology_plan.missing_topics, IsEmpty());
 }
 
 TEST_F(Planning, enforces_copartitioning) {
@@ -76,7 +77,7 @@ TEST_F(Planning, single_explicit_partition_count_applies_to_other_copartition_gr
   topology.subtopologies[1].copartition_groups.emplace_back().repartition_source_topics = {0};
   StreamsRequest::Subtopology fixed;
   fixed.subtopology_id = "2";
-  fixed.repartition_source_topics = {own_topic("a")};
+  fixed.repartition_source_topics = {internal_topic_info("a")};
   fixed.repartition_source_topics[0].partitions = 7;
   topology.subtopologies.push_back(fixed);
   EXPECT_EQ(plan(topology).internal_topics.at("words"), 7);

@@ -13,8 +13,8 @@ namespace {
 
 using enum ClassicState;
 
-bool differs(const std::optional<std::string>& said, const std::optional<std::string>& known) {
-  return said && known && *said != *known;
+bool differs(const std::optional<std::string>& claimed, const std::optional<std::string>& actual) {
+  return claimed && actual && *claimed != *actual;
 }
 
 ErrorCode validate(const ClassicGroup& group, const protocol::SyncGroupRequest& request) {
@@ -27,39 +27,39 @@ ErrorCode validate(const ClassicGroup& group, const protocol::SyncGroupRequest& 
   return group.state == preparing_rebalance ? ErrorCode::rebalance_in_progress : ErrorCode::none;
 }
 
-void store_assignment(Turn& turn, const ClassicRef& at, const protocol::SyncGroupRequest& request) {
-  AssignmentStored stored{.group = at.id, .generation = at.group.generation};
-  std::size_t missing = at.group.members.size();
-  for (const auto& one : request.assignments) {
-    if (!at.group.members.contains(one.member_id)) continue;
-    if (stored.assignments.insert_or_assign(one.member_id, one.assignment).second) --missing;
+void store_assignment(Turn& turn, const ClassicRef& ref, const protocol::SyncGroupRequest& request) {
+  PendingAssignment pending{.group = ref.id, .generation = ref.group.generation};
+  std::size_t missing = ref.group.members.size();
+  for (const auto& entry : request.assignments) {
+    if (!ref.group.members.contains(entry.member_id)) continue;
+    if (pending.assignments.insert_or_assign(entry.member_id, entry.assignment).second) --missing;
   }
-  if (missing > 0) log_warning("group {}: the leader provided no assignment for {} members", at.id, missing);
+  if (missing > 0) log_warning("group {}: the leader provided no assignment for {} members", ref.id, missing);
   if (MOLDAU_MUTANT("assignment-told-before-append")) {
-    append(turn, {group_record(at.id, at.group, stored.assignments)});
-    return hand_out_assignment(turn, at, stored.assignments);
+    append(turn, {group_record(ref.id, ref.group, pending.assignments)});
+    return propagate_assignment(turn, ref, pending.assignments);
   }
-  append(turn, {group_record(at.id, at.group, stored.assignments)}).then = std::move(stored);
+  append(turn, {group_record(ref.id, ref.group, pending.assignments)}).then = std::move(pending);
 }
 
 }  // namespace
 
 void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& request) {
-  const Parked parked{call.token, call.version};
-  const auto refuse_sync = [&](ErrorCode error) { reply_sync(turn, parked, {.error_code = error}); };
+  const ParkedRequest parked{call.token, call.version};
+  const auto reject_sync = [&](ErrorCode error) { send_sync_response(turn, parked, {.error_code = error}); };
   if (call.version >= 5 && (!request.protocol_type || !request.protocol_name)) {
-    return refuse_sync(ErrorCode::inconsistent_group_protocol);
+    return reject_sync(ErrorCode::inconsistent_group_protocol);
   }
-  if (request.group_id.empty()) return refuse_sync(ErrorCode::invalid_group_id);
+  if (request.group_id.empty()) return reject_sync(ErrorCode::invalid_group_id);
   Group* found = find_group(turn.shard, request.group_id);
   if (const ConsumerGroup* consumer = as_consumer(found)) return sync_in_consumer_group(turn, call, request, *consumer);
   ClassicGroup* group = as_classic(found);
-  if (group == nullptr || group->state == empty) return refuse_sync(ErrorCode::unknown_member_id);
+  if (group == nullptr || group->state == empty) return reject_sync(ErrorCode::unknown_member_id);
   const ErrorCode error = validate(*group, request);
-  if (error != ErrorCode::none) return refuse_sync(error);
-  const ClassicRef at{found->id, *group};
+  if (error != ErrorCode::none) return reject_sync(error);
+  const ClassicRef ref{found->id, *group};
   ClassicMember& member = *find_member(*group, request.member_id);
-  note_synced(turn, at, member.id);
+  mark_synced(turn, ref, member.id);
   if (group->state == stable) {
     protocol::SyncGroupResponse response;
     response.protocol_type = group->protocol_type;
@@ -67,14 +67,14 @@ void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& 
     response.assignment = member.assignment;
     // After a failover, this generation may exist only in the new partition leader's log. If that record were lost, the
     // generation id would be reused for a different assignment, so wait until it is committed.
-    if (turn.shard.unconfirmed == 0) return reply_sync(turn, parked, std::move(response));
-    if (turn.shard.is_confirmation_late) return refuse_sync(ErrorCode::coordinator_not_available);
-    return reply_when_settled(turn, call, std::move(response));
+    if (turn.shard.uncommitted_tail == 0) return send_sync_response(turn, parked, std::move(response));
+    if (turn.shard.is_tail_timed_out) return reject_sync(ErrorCode::coordinator_not_available);
+    return reply_after_commit(turn, call, std::move(response));
   }
   // If the member already has a parked request from another connection, that one gets REBALANCE_IN_PROGRESS.
-  answer_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
+  complete_parked_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
   member.awaiting_sync = parked;
-  if (is_leader(*group, member.id)) store_assignment(turn, at, request);
+  if (is_leader(*group, member.id)) store_assignment(turn, ref, request);
 }
 
 }  // namespace moldau::groups

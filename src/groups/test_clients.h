@@ -53,7 +53,7 @@ struct Member {
   int32_t rebalance_timeout_ms = 60'000;
   std::string protocol_type = "consumer";
   std::vector<std::pair<std::string, Bytes>> protocols = {{"range", subscription({"t"})}};
-  ReplyToken waiting = 0;
+  ReplyToken pending_token = 0;
   std::string leader;
   std::vector<std::string> seen_members;  // the member list from JoinGroup; leader only
 
@@ -66,30 +66,30 @@ struct Member {
     request.rebalance_timeout_ms = rebalance_timeout_ms;
     request.protocol_type = protocol_type;
     for (const auto& [name, metadata] : protocols) {
-      auto& one = request.protocols.emplace_back();
-      one.name = name;
-      one.metadata = metadata;
+      auto& entry = request.protocols.emplace_back();
+      entry.name = name;
+      entry.metadata = metadata;
     }
     return request;
   }
   // Sends JoinGroup, retrying after MEMBER_ID_REQUIRED (version 4 and later), and leaves the request pending.
   void join() {
-    waiting = world.send(join_request(), join_version, client_id);
-    if (!world.answered(waiting)) return;
+    pending_token = world.send(join_request(), join_version, client_id);
+    if (!world.has_response(pending_token)) return;
     if (join_version < 4 || !id.empty() || instance_id) return;
-    if (world.peek<JoinGroupResponse>(waiting).error_code != ErrorCode::member_id_required) return;
-    id = world.answer<JoinGroupResponse>(waiting).member_id;
-    waiting = world.send(join_request(), join_version, client_id);
+    if (world.peek<JoinGroupResponse>(pending_token).error_code != ErrorCode::member_id_required) return;
+    id = world.take_response<JoinGroupResponse>(pending_token).member_id;
+    pending_token = world.send(join_request(), join_version, client_id);
   }
-  bool joined() const { return world.answered(waiting); }
-  JoinGroupResponse take_join() {
-    auto response = world.answer<JoinGroupResponse>(waiting);
+  bool joined() const { return world.has_response(pending_token); }
+  JoinGroupResponse take_join_response() {
+    auto response = world.take_response<JoinGroupResponse>(pending_token);
     if (response.error_code == ErrorCode::none) {
       id = response.member_id;
       generation = response.generation_id;
       leader = response.leader;
       seen_members.clear();
-      for (const auto& one : response.members) seen_members.push_back(one.member_id);
+      for (const auto& entry : response.members) seen_members.push_back(entry.member_id);
     }
     return response;
   }
@@ -104,9 +104,9 @@ struct Member {
     request.protocol_type = protocol_type;
     request.protocol_name = protocols.front().first;
     for (const auto& [member, assignment] : assignments) {
-      auto& one = request.assignments.emplace_back();
-      one.member_id = member;
-      one.assignment = to_bytes(assignment);
+      auto& entry = request.assignments.emplace_back();
+      entry.member_id = member;
+      entry.assignment = to_bytes(assignment);
     }
     return request;
   }
@@ -114,9 +114,9 @@ struct Member {
   void sync() {
     std::vector<std::pair<std::string, std::string>> assignments;
     for (const std::string& member : seen_members) assignments.emplace_back(member, "parts of " + member);
-    waiting = world.send(sync_request(assignments), 5, client_id);
+    pending_token = world.send(sync_request(assignments), 5, client_id);
   }
-  SyncGroupResponse take_sync() { return world.answer<SyncGroupResponse>(waiting); }
+  SyncGroupResponse take_sync_response() { return world.take_response<SyncGroupResponse>(pending_token); }
 
   ErrorCode heartbeat() {
     HeartbeatRequest request;
@@ -124,15 +124,15 @@ struct Member {
     request.member_id = id;
     request.group_instance_id = instance_id;
     request.generation_id = generation;
-    return world.ask<HeartbeatResponse>(request, 4, client_id).error_code;
+    return world.round_trip<HeartbeatResponse>(request, 4, client_id).error_code;
   }
   LeaveGroupResponse leave() {
     LeaveGroupRequest request;
     request.group_id = group;
-    auto& one = request.members.emplace_back();
-    one.member_id = id;
-    one.group_instance_id = instance_id;
-    return world.ask<LeaveGroupResponse>(request, 5, client_id);
+    auto& entry = request.members.emplace_back();
+    entry.member_id = id;
+    entry.group_instance_id = instance_id;
+    return world.round_trip<LeaveGroupResponse>(request, 5, client_id);
   }
   OffsetCommitRequest commit_request(const std::string& topic, int32_t partition, int64_t offset) const {
     OffsetCommitRequest request;
@@ -140,15 +140,15 @@ struct Member {
     request.member_id = id;
     request.group_instance_id = instance_id;
     request.generation_id_or_member_epoch = generation;
-    auto& named = request.topics.emplace_back();
-    named.name = topic;
-    auto& one = named.partitions.emplace_back();
-    one.partition_index = partition;
-    one.committed_offset = offset;
+    auto& topic_entry = request.topics.emplace_back();
+    topic_entry.name = topic;
+    auto& entry = topic_entry.partitions.emplace_back();
+    entry.partition_index = partition;
+    entry.committed_offset = offset;
     return request;
   }
   ErrorCode commit(const std::string& topic, int32_t partition, int64_t offset, int16_t version = 9) {
-    const auto response = world.ask<OffsetCommitResponse>(commit_request(topic, partition, offset), version);
+    const auto response = world.round_trip<OffsetCommitResponse>(commit_request(topic, partition, offset), version);
     return response.topics.front().partitions.front().error_code;
   }
 };
@@ -163,19 +163,19 @@ inline ErrorCode commit_in_transaction(const Member& member, int64_t producer_id
   commit.request.generation_id_or_member_epoch = member.generation;
   commit.request.producer_id = producer_id;
   commit.request.producer_epoch = 0;
-  auto& named = commit.request.topics.emplace_back();
-  named.name = topic;
-  auto& one = named.partitions.emplace_back();
-  one.partition_index = partition;
-  one.committed_offset = offset;
-  const auto response = member.world.ask<protocol::TxnOffsetCommitResponse>(commit, 5);
+  auto& topic_entry = commit.request.topics.emplace_back();
+  topic_entry.name = topic;
+  auto& entry = topic_entry.partitions.emplace_back();
+  entry.partition_index = partition;
+  entry.committed_offset = offset;
+  const auto response = member.world.round_trip<protocol::TxnOffsetCommitResponse>(commit, 5);
   return response.topics.front().partitions.front().error_code;
 }
 inline protocol::TransactionMarker marker(int64_t producer_id, bool is_commit) {
   return {.producer_id = ProducerId(producer_id), .producer_epoch = ProducerEpoch(0), .is_commit = is_commit};
 }
 inline ErrorCode end_transaction(TestWorld& world, int64_t producer_id, bool is_commit) {
-  return world.ask<MarkerWritten>(marker(producer_id, is_commit), 1).error_code;
+  return world.round_trip<MarkerWritten>(marker(producer_id, is_commit), 1).error_code;
 }
 
 inline OffsetFetchGroup fetch_request(const std::string& group, const std::string& topic,
@@ -183,26 +183,26 @@ inline OffsetFetchGroup fetch_request(const std::string& group, const std::strin
   OffsetFetchGroup request;
   request.group.group_id = group;
   request.group.topics.emplace();
-  auto& named = request.group.topics->emplace_back();
-  named.name = topic;
-  named.partition_indexes = std::move(partitions);
+  auto& topic_entry = request.group.topics->emplace_back();
+  topic_entry.name = topic;
+  topic_entry.partition_indexes = std::move(partitions);
   request.require_stable = require_stable;
   return request;
 }
 inline int64_t committed(TestWorld& world, const std::string& group, const std::string& topic, int32_t partition,
                          bool require_stable = false) {
-  const auto response = world.ask<FetchedGroup>(fetch_request(group, topic, {partition}, require_stable), 8);
+  const auto response = world.round_trip<FetchedGroup>(fetch_request(group, topic, {partition}, require_stable), 8);
   return response.topics.front().partitions.front().committed_offset;
 }
 
 // Joins all members, waits for the initial delay, and syncs them. The group becomes Stable, with the first member as
 // leader.
-inline void settle(TestWorld& world, const std::vector<Member*>& members) {
+inline void stabilize(TestWorld& world, const std::vector<Member*>& members) {
   for (Member* member : members) member->join();
   while (!members.front()->joined()) world.advance(500);
-  for (Member* member : members) member->take_join();
+  for (Member* member : members) member->take_join_response();
   for (Member* member : members) member->sync();
-  for (Member* member : members) member->take_sync();
+  for (Member* member : members) member->take_sync_response();
 }
 
 }  // namespace moldau::groups

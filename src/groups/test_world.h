@@ -23,7 +23,7 @@ namespace moldau::groups {
 struct LoggedRecord {
   CoordinatorRecord record;
   int64_t producer_id = -1;
-  std::optional<bool> commits{};  // set only for a transaction marker, which has no record
+  std::optional<bool> is_commit{};  // set only for a transaction marker, which has no record
 };
 
 // A shard without topics.
@@ -44,59 +44,60 @@ class TestWorld {
   void restart(std::size_t committed = SIZE_MAX) {
     shard_ = std::make_unique<CoordinatorShard>(
         config_, [this] { return random_ += 0x9E37'79B9'7F4A'7C15; }, [this] { return image_; });
-    answers_.clear();
+    responses_.clear();
     held_.clear();
     for (std::size_t i = 0; i < log.size(); ++i) {
       if (i == committed) loaded_ = shard_->begin_uncommitted();
       replay_into(*shard_, log[i]);
     }
-    take(shard_->finish_loading(now_ms));
+    handle_output(shard_->finish_loading(now_ms));
   }
   // Commits or times out the records that restart() loaded above the high watermark.
-  void commit_loaded() { take(shard_->on_committed(loaded_, now_ms)); }
-  void time_out_loaded() { take(shard_->on_commit_timed_out(loaded_, now_ms)); }
-  static void replay_into(CoordinatorShard& shard, const LoggedRecord& one) {
-    if (one.commits) return shard.replay_transaction_marker(one.producer_id, *one.commits);
-    const auto value = one.record.value ? std::optional<ByteView>(*one.record.value) : std::nullopt;
-    shard.replay(one.record.key, value, one.producer_id);
+  void commit_loaded() { handle_output(shard_->on_committed(loaded_, now_ms)); }
+  void time_out_loaded() { handle_output(shard_->on_commit_timed_out(loaded_, now_ms)); }
+  static void replay_into(CoordinatorShard& shard, const LoggedRecord& entry) {
+    if (entry.is_commit) return shard.replay_transaction_marker(entry.producer_id, *entry.is_commit);
+    const auto value = entry.record.value ? std::optional<ByteView>(*entry.record.value) : std::nullopt;
+    shard.replay(entry.record.key, value, entry.producer_id);
   }
 
   // Sends a request and returns the token that identifies its response, which may arrive later.
   ReplyToken send(const Request& request, int16_t version, const std::string& client = "client") {
     const Call call{++last_token_, version, client, "/127.0.0.1", memory_alarm};
-    take(shard_->step(call, request, now_ms));
-    if (!answered(call.token) || !std::holds_alternative<RegexToMatch>(answers_.at(call.token))) return call.token;
-    MatchedTopics matched{answer<RegexToMatch>(call.token).regex, {}, image_->offset.value()};
+    handle_output(shard_->step(call, request, now_ms));
+    if (!has_response(call.token) || !std::holds_alternative<RegexToMatch>(responses_.at(call.token)))
+      return call.token;
+    MatchedTopics matched{take_response<RegexToMatch>(call.token).regex, {}, image_->offset.value()};
     const re2::RE2 expression(matched.regex, re2::RE2::Quiet);
     for (const auto& [name, topic] : image_->topics_by_name)
       if (re2::RE2::FullMatch(name, expression)) matched.topics.push_back(name);
     return send(ConsumerHeartbeat{std::get<ConsumerHeartbeat>(request).request, matched}, version, client);
   }
-  [[nodiscard]] bool answered(ReplyToken token) const { return answers_.contains(token); }
-  template <class Wanted>
-  Wanted answer(ReplyToken token) {
-    const auto at = answers_.find(token);
-    if (at == answers_.end())
+  [[nodiscard]] bool has_response(ReplyToken token) const { return responses_.contains(token); }
+  template <class ResponseType>
+  ResponseType take_response(ReplyToken token) {
+    const auto it = responses_.find(token);
+    if (it == responses_.end())
       throw std::logic_error("the request has no response yet");  // an exception fails only this test
-    Wanted wanted = std::get<Wanted>(at->second);
-    answers_.erase(at);
-    return wanted;
+    ResponseType response = std::get<ResponseType>(it->second);
+    responses_.erase(it);
+    return response;
   }
-  template <class Wanted>
-  const Wanted& peek(ReplyToken token) const {
-    return std::get<Wanted>(answers_.at(token));
+  template <class ResponseType>
+  const ResponseType& peek(ReplyToken token) const {
+    return std::get<ResponseType>(responses_.at(token));
   }
-  template <class Wanted>
-  Wanted ask(const Request& request, int16_t version, const std::string& client = "client") {
-    return answer<Wanted>(send(request, version, client));
+  template <class ResponseType>
+  ResponseType round_trip(const Request& request, int16_t version, const std::string& client = "client") {
+    return take_response<ResponseType>(send(request, version, client));
   }
 
   // Advances the clock, stopping at each deadline.
-  void advance(int64_t by_ms) {
-    const int64_t until = now_ms + by_ms;
+  void advance(int64_t delta_ms) {
+    const int64_t until = now_ms + delta_ms;
     while (shard_->next_deadline() && *shard_->next_deadline() <= until) {
       now_ms = std::max(now_ms, *shard_->next_deadline());
-      take(shard_->tick(now_ms));
+      handle_output(shard_->tick(now_ms));
     }
     now_ms = until;
   }
@@ -115,19 +116,19 @@ class TestWorld {
   void commit() {
     const Append append = next_held();
     write(append);
-    take(shard_->on_committed(append.id, now_ms));
+    handle_output(shard_->on_committed(append.id, now_ms));
   }
   // Fails the oldest held append and all appends after it.
   void fail(ErrorCode error) {
     const AppendId first = next_held().id;
     held_.clear();
-    take(shard_->on_append_failed(first, error, now_ms));
+    handle_output(shard_->on_append_failed(first, error, now_ms));
   }
-  void time_out() { take(shard_->on_commit_timed_out(held_.front().id, now_ms)); }
+  void time_out() { handle_output(shard_->on_commit_timed_out(held_.front().id, now_ms)); }
 
-  void take(Output output) {
+  void handle_output(Output output) {
     for (Reply& reply : output.replies) {
-      const bool is_first = answers_.emplace(reply.token, std::move(reply.response)).second;
+      const bool is_first = responses_.emplace(reply.token, std::move(reply.response)).second;
       MOLDAU_ASSERT_MSG(is_first, "a request must get only one response");
     }
     for (Append& append : output.appends) {
@@ -135,23 +136,23 @@ class TestWorld {
         held_.push_back(std::move(append));
       } else {
         write(append);
-        take(shard_->on_committed(append.id, now_ms));
+        handle_output(shard_->on_committed(append.id, now_ms));
       }
     }
   }
   CoordinatorShard& shard() { return *shard_; }
   [[nodiscard]] const metadata::MetadataImage& image() const { return *image_; }
-  [[nodiscard]] std::size_t unclaimed_answers() const { return answers_.size(); }
-  void forget_answers() { answers_.clear(); }
+  [[nodiscard]] std::size_t unclaimed_responses() const { return responses_.size(); }
+  void clear_responses() { responses_.clear(); }
 
   // Creates a topic or changes its partition count. Returns the topic id.
   Uuid put_topic(const std::string& name, int32_t partitions) {
     auto image = std::make_shared<metadata::MetadataImage>(*image_);
     image->offset = Offset(image->offset.value() + 1);
-    const metadata::Topic* before = image_->find_topic(name);
+    const metadata::Topic* existing = image_->find_topic(name);
     auto topic = std::make_shared<metadata::Topic>();
     topic->name = name;
-    topic->id = before == nullptr ? Uuid{1, ++last_topic_} : before->id;
+    topic->id = existing == nullptr ? Uuid{1, ++last_topic_} : existing->id;
     for (int32_t i = 0; i < partitions; ++i) topic->partitions.push_back({.index = i});
     image->topics_by_id.insert_or_assign(topic->id, topic);
     image->topics_by_name.insert_or_assign(name, topic);
@@ -187,7 +188,7 @@ class TestWorld {
   metadata::MetadataImagePtr image_ = std::make_shared<const metadata::MetadataImage>();
   int64_t last_topic_ = 0;
   std::unique_ptr<CoordinatorShard> shard_;
-  std::map<ReplyToken, Response> answers_;
+  std::map<ReplyToken, Response> responses_;
   std::deque<Append> held_;
   AppendId loaded_ = 0;
   bool is_holding_ = false;

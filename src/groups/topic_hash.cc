@@ -23,7 +23,7 @@ class HashInput {
     const auto bytes = std::as_bytes(std::span(&value, 1));
     bytes_.insert(bytes_.end(), bytes.begin(), bytes.end());
   }
-  void add_text(const std::u16string& text) {
+  void add_string(const std::u16string& text) {
     const auto bytes = std::as_bytes(std::span(text));
     bytes_.insert(bytes_.end(), bytes.begin(), bytes.end());
     add(static_cast<int32_t>(text.size()));
@@ -41,7 +41,7 @@ int64_t topic_hash(const HashedTopic& topic) {
   input.add(layout_version);
   input.add(topic.id.most_significant);
   input.add(topic.id.least_significant);
-  input.add_text(java_string(topic.name));
+  input.add_string(java_string(topic.name));
   input.add(static_cast<int32_t>(topic.racks.size()));
   int32_t partition = 0;
   for (const std::vector<std::string>& replicas : topic.racks) {
@@ -51,7 +51,7 @@ int64_t topic_hash(const HashedTopic& topic) {
     std::ranges::sort(racks);
     for (const std::u16string& rack : racks) {
       input.add(static_cast<int32_t>(rack.size()));
-      input.add_text(rack);
+      input.add_string(rack);
     }
   }
   return input.hash();

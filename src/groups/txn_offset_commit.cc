@@ -57,10 +57,10 @@ ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest&
 void txn_offset_commit(Turn& turn, const Call& call, const TransactionalCommit& commit) {
   const TxnOffsetCommitRequest& request = commit.request;
   const ErrorCode error = validate(turn, find_group(turn.shard, request.group_id), request, call.version);
-  if (error != ErrorCode::none) return reply(turn, call.token, refuse(commit, call.version, error));
+  if (error != ErrorCode::none) return reply(turn, call.token, make_error_response(commit, call.version, error));
 
   TxnOffsetCommitResponse response;
-  std::vector<CoordinatorRecord> records = records_of_commit(turn, request, response);
+  std::vector<CoordinatorRecord> records = make_commit_records(turn, request, response);
   turn.shard.committed_offsets += records.size();
   if (!records.empty()) {
     append(turn, std::move(records),
@@ -68,12 +68,12 @@ void txn_offset_commit(Turn& turn, const Call& call, const TransactionalCommit& 
                                  .epoch = ProducerEpoch(request.producer_epoch),
                                  .verification_guard = commit.verification_guard});
   }
-  reply_when_settled(turn, call, std::move(response));
+  reply_after_commit(turn, call, std::move(response));
 }
 
 void end_transaction(Turn& turn, const Call& call, const protocol::TransactionMarker& marker) {
   append_marker(turn, marker);
-  reply_when_settled(turn, call, MarkerWritten{});
+  reply_after_commit(turn, call, MarkerWritten{});
 }
 
 }  // namespace moldau::groups

@@ -6,7 +6,10 @@ namespace moldau::groups {
 namespace {
 
 ErrorCode error_of_stable_fetch(TestWorld& world, int32_t partition = 0) {
-  return world.ask<FetchedGroup>(fetch_request("g", "t", {partition}, true), 8).topics[0].partitions[0].error_code;
+  return world.round_trip<FetchedGroup>(fetch_request("g", "t", {partition}, true), 8)
+      .topics[0]
+      .partitions[0]
+      .error_code;
 }
 
 TEST(TxnOffsetCommit, takes_effect_with_the_commit_marker) {
@@ -45,19 +48,19 @@ TEST(TxnOffsetCommit, failed_append_has_no_effect) {
   commit_in_transaction(simple, 100, "t", 0, 5);
   const std::string before = world.shard().durable_state();
   world.hold();
-  TransactionalCommit again;
-  again.request.group_id = "g";
-  again.request.producer_id = 100;
-  auto& topic = again.request.topics.emplace_back();
+  TransactionalCommit commit;
+  commit.request.group_id = "g";
+  commit.request.producer_id = 100;
+  auto& topic = commit.request.topics.emplace_back();
   topic.name = "t";
   for (const int32_t partition : {0, 1, 0}) topic.partitions.emplace_back().partition_index = partition;
-  const auto lost = world.send(again, 5);
-  const auto end = world.send(marker(100, true), 1);
+  const auto commit_token = world.send(commit, 5);
+  const auto marker_token = world.send(marker(100, true), 1);
   world.fail(ErrorCode::invalid_producer_epoch);
-  const auto refused = world.answer<protocol::TxnOffsetCommitResponse>(lost).topics[0].partitions;
-  EXPECT_EQ(refused.size(), 3u);
-  for (const auto& partition : refused) EXPECT_EQ(partition.error_code, ErrorCode::invalid_producer_epoch);
-  EXPECT_EQ(world.answer<MarkerWritten>(end).error_code, ErrorCode::coordinator_not_available);
+  const auto partitions = world.take_response<protocol::TxnOffsetCommitResponse>(commit_token).topics[0].partitions;
+  EXPECT_EQ(partitions.size(), 3u);
+  for (const auto& partition : partitions) EXPECT_EQ(partition.error_code, ErrorCode::invalid_producer_epoch);
+  EXPECT_EQ(world.take_response<MarkerWritten>(marker_token).error_code, ErrorCode::coordinator_not_available);
   EXPECT_EQ(world.shard().durable_state(), before);
 }
 
@@ -66,11 +69,11 @@ TEST(TxnOffsetCommit, a_marker_takes_effect_once_it_is_committed) {
   Member simple{world};
   commit_in_transaction(simple, 100, "t", 0, 5);
   world.hold();
-  const auto end = world.send(marker(100, true), 1);
-  EXPECT_FALSE(world.answered(end));
+  const auto marker_token = world.send(marker(100, true), 1);
+  EXPECT_FALSE(world.has_response(marker_token));
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
   world.commit();
-  EXPECT_EQ(world.answer<MarkerWritten>(end).error_code, ErrorCode::none);
+  EXPECT_EQ(world.take_response<MarkerWritten>(marker_token).error_code, ErrorCode::none);
   EXPECT_EQ(committed(world, "g", "t", 0), 5);
 }
 
@@ -78,7 +81,7 @@ TEST(TxnOffsetCommit, validates_member_id_instance_id_and_generation) {
   TestWorld world;
   Member a{world};
   a.instance_id = "i";
-  settle(world, {&a});
+  stabilize(world, {&a});
   EXPECT_EQ(commit_in_transaction(a, 100, "t", 0, 1), ErrorCode::none);
   Member other = a;
   other.generation = 0;
@@ -93,20 +96,20 @@ TEST(TxnOffsetCommit, validates_member_id_instance_id_and_generation) {
 // Clients that predate KIP-447 send no member id or generation.
 TEST(TxnOffsetCommit, accepts_a_commit_without_member_id_in_a_non_empty_group) {
   TestWorld world;
-  Member a{world}, nameless{world};
-  settle(world, {&a});
-  EXPECT_EQ(commit_in_transaction(nameless, 100, "t", 0, 1), ErrorCode::none);
-  nameless.generation = 3;
-  nameless.group = "unknown";
-  EXPECT_EQ(commit_in_transaction(nameless, 100, "t", 0, 1), ErrorCode::illegal_generation);
+  Member a{world}, non_member{world};
+  stabilize(world, {&a});
+  EXPECT_EQ(commit_in_transaction(non_member, 100, "t", 0, 1), ErrorCode::none);
+  non_member.generation = 3;
+  non_member.group = "unknown";
+  EXPECT_EQ(commit_in_transaction(non_member, 100, "t", 0, 1), ErrorCode::illegal_generation);
 }
 
 TEST(TxnOffsetCommit, is_accepted_during_a_rebalance) {
   TestWorld world;
   Member a{world};
-  settle(world, {&a});
+  stabilize(world, {&a});
   a.join();
-  a.take_join();
+  a.take_join_response();
   EXPECT_EQ(a.commit("t", 0, 1), ErrorCode::rebalance_in_progress);
   EXPECT_EQ(commit_in_transaction(a, 100, "t", 0, 1), ErrorCode::none);
 }

@@ -29,11 +29,11 @@ namespace moldau::groups {
 
 // Calls `visit.operator()<Value>()` with the alternative of the std::variant `Values` that matches the record type.
 // Returns false if there is none.
-template <class Values, std::size_t at = 0, class Visit>
+template <class Values, std::size_t index = 0, class Visit>
 bool with_value_of_type(int16_t type, const Visit& visit) {
-  if constexpr (at < std::variant_size_v<Values>) {
-    using Value = std::variant_alternative_t<at, Values>;
-    if (Value::record_type != type) return with_value_of_type<Values, at + 1>(type, visit);
+  if constexpr (index < std::variant_size_v<Values>) {
+    using Value = std::variant_alternative_t<index, Values>;
+    if (Value::record_type != type) return with_value_of_type<Values, index + 1>(type, visit);
     visit.template operator()<Value>();
     return true;
   } else {
@@ -54,15 +54,15 @@ template <class Record>
   if (std::ranges::find(Record::types_with_part, type) != Record::types_with_part.end())
     record.part = key.string(false);
   if (key.failed()) return fail(fmt::format("key of record type {}: {}", type, key.error().to_string()));
-  std::optional<std::string> problem;
+  std::optional<std::string> error;
   with_value_of_type<typename Record::Value>(type, [&]<class Value> {
     if (!value) return;
     if (auto decoded = protocol::decode_value<Value>(*value))
       record.value = std::move(*decoded);
     else
-      problem = std::move(decoded).error();
+      error = std::move(decoded).error();
   });
-  if (problem) return fail(std::move(*problem));
+  if (error) return fail(std::move(*error));
   return record;
 }
 

@@ -15,17 +15,17 @@ namespace moldau::metadata {
 
 // A default-constructed filter matches every ACL.
 struct AclFilter {
-  int8_t resource_type = any_acl_term;
+  int8_t resource_type = any_acl_code;
   std::optional<std::string> resource_name;
-  int8_t pattern_type = any_acl_term;
+  int8_t pattern_type = any_acl_code;
   std::optional<std::string> principal;
   std::optional<std::string> host;  // compared literally with the ACL's host, not matched as an address
-  int8_t operation = any_acl_term;
-  int8_t permission_type = any_acl_term;
+  int8_t operation = any_acl_code;
+  int8_t permission_type = any_acl_code;
 
   [[nodiscard]] bool matches(const Acl& acl) const;
   // Returns an error message if a field has an unknown code; otherwise null.
-  [[nodiscard]] std::optional<std::string> problem() const;
+  [[nodiscard]] std::optional<std::string> validation_error() const;
 };
 
 // Evaluates many filters against one image. A filter with a resource name or principal is compared only with the ACLs

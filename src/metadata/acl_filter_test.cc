@@ -43,17 +43,17 @@ TEST(AclFilter, compares_every_specified_field) {
 }
 
 TEST(AclFilter, rejects_unknown_codes) {
-  EXPECT_FALSE(AclFilter().problem());
-  EXPECT_TRUE((AclFilter{.resource_type = 0}).problem());
-  EXPECT_TRUE((AclFilter{.pattern_type = 5}).problem());
-  EXPECT_TRUE((AclFilter{.operation = 16}).problem());
-  EXPECT_TRUE((AclFilter{.permission_type = -1}).problem());
+  EXPECT_FALSE(AclFilter().validation_error());
+  EXPECT_TRUE((AclFilter{.resource_type = 0}).validation_error());
+  EXPECT_TRUE((AclFilter{.pattern_type = 5}).validation_error());
+  EXPECT_TRUE((AclFilter{.operation = 16}).validation_error());
+  EXPECT_TRUE((AclFilter{.permission_type = -1}).validation_error());
 }
 
 TEST(AclCodes, lookup_ignores_case_and_separators) {
   for (const char* name : {"AlterConfigs", "alter-configs", "ALTER_CONFIGS", "alterconfigs"})
-    EXPECT_EQ(find_acl_term(acl_operations(), name), 11) << name;
-  EXPECT_EQ(find_acl_term(acl_operations(), "any"), std::nullopt);
+    EXPECT_EQ(find_acl_code(acl_operations(), name), 11) << name;
+  EXPECT_EQ(find_acl_code(acl_operations(), "any"), std::nullopt);
   EXPECT_EQ(describe_acl(acl_on("ord", AclPattern::prefixed)),
             "allow Read to User:alice from 10.0.0.0/8 on Topic:ord...");
 }

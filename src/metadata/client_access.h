@@ -10,7 +10,7 @@ class ClientAccess {
  public:
   virtual ~ClientAccess() = default;
   // `is_explicit`: the client requested this topic by name, so a denial is logged.
-  [[nodiscard]] virtual bool may_describe_topic(std::string_view topic, bool named) const = 0;
+  [[nodiscard]] virtual bool may_describe_topic(std::string_view topic, bool is_explicit) const = 0;
   [[nodiscard]] virtual bool may_create_topic(std::string_view topic) const = 0;
   // Authorized operations as a bit field (KIP-430). The cluster's is 0 if the client may not describe it.
   [[nodiscard]] virtual int32_t topic_operations(std::string_view topic) const = 0;

@@ -6,8 +6,8 @@ namespace moldau::metadata {
 
 std::unique_ptr<const re2::RE2> compile_client_regex(std::string_view pattern) {
   size_t unicode_classes = 0;
-  for (size_t at = 0; at + 1 < pattern.size(); ++at)
-    if (pattern[at] == '\\' && (pattern[++at] == 'p' || pattern[at] == 'P')) ++unicode_classes;
+  for (size_t i = 0; i + 1 < pattern.size(); ++i)
+    if (pattern[i] == '\\' && (pattern[++i] == 'p' || pattern[i] == 'P')) ++unicode_classes;
   if (unicode_classes > 8) return nullptr;
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(max_client_regex_bytes);

@@ -6,10 +6,10 @@ namespace moldau::metadata {
 namespace {
 
 TEST(ClientRegex, accepts_typical_application_patterns) {
-  std::string listed = "orders";
-  for (int i = 0; i < 1000; ++i) listed += "|billing\\." + std::to_string(i * 7919) + "\\.events";
+  std::string alternation = "orders";
+  for (int i = 0; i < 1000; ++i) alternation += "|billing\\." + std::to_string(i * 7919) + "\\.events";
   for (const std::string& pattern :
-       {listed, std::string("^[a-z.]{1,249}$"), std::string(".{1,249}"), std::string("\\pL+-.*")})
+       {alternation, std::string("^[a-z.]{1,249}$"), std::string(".{1,249}"), std::string("\\pL+-.*")})
     EXPECT_NE(compile_client_regex(pattern), nullptr) << pattern.substr(0, 20);
 }
 

@@ -22,7 +22,7 @@ struct ClientView {
 };
 
 // The authorized operations value when the client did not request them.
-inline constexpr int32_t operations_not_asked = std::numeric_limits<int32_t>::min();
+inline constexpr int32_t authorized_operations_omitted = std::numeric_limits<int32_t>::min();
 
 // The broker that is reported as controller, because it forwards requests to the real one (KIP-590). It must be among
 // the listed brokers, or clients would reject it. -1 if no broker is visible.

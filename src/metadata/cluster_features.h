@@ -15,7 +15,7 @@ namespace moldau::metadata {
 // Returns null if the broker can join. Otherwise returns a message with the unsupported features and, where possible,
 // the command to downgrade them. `finalized` holds the cluster's levels, including kraft.version; `bootstrap_server` is
 // the HOST:PORT of one of its brokers.
-[[nodiscard]] std::optional<std::string> obstacle_to_joining(const FeatureLevels& finalized,
-                                                             std::string_view bootstrap_server);
+[[nodiscard]] std::optional<std::string> feature_compatibility_error(const FeatureLevels& finalized,
+                                                                     std::string_view bootstrap_server);
 
 }  // namespace moldau::metadata

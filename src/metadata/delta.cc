@@ -18,7 +18,7 @@ result<void, std::string> MetadataDelta::apply(const MetadataRecord& record) {
 }
 
 MetadataImagePtr MetadataDelta::finish(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms) {
-  flush_open_topics();
+  flush_mutable_topics();
   image_.offset = last_offset;
   image_.epoch = epoch;
   image_.timestamp_ms = timestamp_ms;

@@ -83,15 +83,15 @@ class MetadataDelta {
   Outcome replay(const protocol::ClearElrRecord&);
   Outcome replay(const protocol::UnregisterControllerRecord&);
 
-  Topic* open_topic(const Uuid& id);
+  Topic* mutable_topic(const Uuid& id);
   void clear_elr(Topic& topic);
   Outcome change_broker(int32_t id, int64_t epoch, const std::function<void(Broker&)>& change);
-  void flush_open_topics();
+  void flush_mutable_topics();
 
   MetadataImage image_;
   MetadataChanges changes_;
-  std::map<Uuid, std::shared_ptr<Topic>> open_topics_;  // mutable copies, owned by this delta
-  std::map<Uuid, TopicPtr> original_topics_;            // their previous versions
+  std::map<Uuid, std::shared_ptr<Topic>> mutable_topics_;  // mutable copies, owned by this delta
+  std::map<Uuid, TopicPtr> original_topics_;               // their previous versions
 };
 
 // Applies a PartitionChangeRecord to a partition.

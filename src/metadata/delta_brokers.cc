@@ -13,14 +13,16 @@ template <class RecordEndpoints>
 std::vector<Endpoint> endpoints_of(const RecordEndpoints& from) {
   std::vector<Endpoint> endpoints;
   endpoints.reserve(from.size());
-  for (const auto& one : from) endpoints.push_back({one.name, one.host, one.port, one.security_protocol});
+  for (const auto& endpoint : from)
+    endpoints.push_back({endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol});
   return endpoints;
 }
 
 template <class RecordFeatures>
 std::map<std::string, protocol::VersionRange> features_of(const RecordFeatures& from) {
   std::map<std::string, protocol::VersionRange> features;
-  for (const auto& one : from) features[one.name] = {one.min_supported_version, one.max_supported_version};
+  for (const auto& feature : from)
+    features[feature.name] = {feature.min_supported_version, feature.max_supported_version};
   return features;
 }
 

@@ -41,7 +41,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::ClientQuotaRecord& 
   QuotaEntity entity;
   for (const auto& part : record.entity) entity[part.entity_type] = part.entity_name;
   std::map<std::string, double> quotas;
-  if (const auto* present = image_.client_quotas.find(entity)) quotas = *present;
+  if (const auto* existing = image_.client_quotas.find(entity)) quotas = *existing;
   if (record.remove) {
     quotas.erase(record.key);
   } else {

@@ -45,20 +45,20 @@ Partition with_change(const Partition& partition, const protocol::PartitionChang
   return next;
 }
 
-Topic* MetadataDelta::open_topic(const Uuid& id) {
-  if (const auto open = open_topics_.find(id); open != open_topics_.end()) return open->second.get();
+Topic* MetadataDelta::mutable_topic(const Uuid& id) {
+  if (const auto pending = mutable_topics_.find(id); pending != mutable_topics_.end()) return pending->second.get();
   const TopicPtr* topic = image_.topics_by_id.find(id);
   if (topic == nullptr) return nullptr;
   if (!changes_.topics.contains(id)) original_topics_.emplace(id, *topic);
-  return open_topics_.emplace(id, std::make_shared<Topic>(**topic)).first->second.get();
+  return mutable_topics_.emplace(id, std::make_shared<Topic>(**topic)).first->second.get();
 }
 
-void MetadataDelta::flush_open_topics() {
-  for (auto& [id, topic] : open_topics_) {
+void MetadataDelta::flush_mutable_topics() {
+  for (auto& [id, topic] : mutable_topics_) {
     image_.topics_by_name.insert_or_assign(topic->name, topic);
     image_.topics_by_id.insert_or_assign(id, topic);
   }
-  open_topics_.clear();
+  mutable_topics_.clear();
 }
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::TopicRecord& record) {
@@ -70,13 +70,13 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::TopicRecord& record
   auto topic = std::make_shared<Topic>(Topic{record.name, record.topic_id, {}});
   image_.topics_by_name.insert_or_assign(record.name, topic);
   image_.topics_by_id.insert_or_assign(record.topic_id, topic);
-  open_topics_[record.topic_id] = std::move(topic);
+  mutable_topics_[record.topic_id] = std::move(topic);
   changes_.topics[record.topic_id].is_new = true;
   return {};
 }
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& record) {
-  Topic* topic = open_topic(record.topic_id);
+  Topic* topic = mutable_topic(record.topic_id);
   if (topic == nullptr)
     return fail(
         fmt::format("partition {} belongs to topic {}, which does not exist", record.partition_id, record.topic_id));
@@ -96,11 +96,11 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& re
   partition.clean_since = {record.leader_epoch};
   partition.partition_epoch = record.partition_epoch;
 
-  const size_t at = topic->position_of(record.partition_id);
+  const size_t position = topic->position_of(record.partition_id);
   if (topic->find(record.partition_id) != nullptr) {
-    topic->partitions.edit(at) = std::move(partition);
+    topic->partitions.edit(position) = std::move(partition);
   } else {
-    topic->partitions.insert(at, std::move(partition));
+    topic->partitions.insert(position, std::move(partition));
     ++image_.partition_count;
   }
   changes_.topics[record.topic_id].partitions.insert(record.partition_id);
@@ -108,7 +108,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& re
 }
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionChangeRecord& record) {
-  Topic* topic = open_topic(record.topic_id);
+  Topic* topic = mutable_topic(record.topic_id);
   const Partition* partition = topic == nullptr ? nullptr : topic->find(record.partition_id);
   if (partition == nullptr)
     return fail(
@@ -122,8 +122,8 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveTopicRecord& 
   // Avoid mutable_topic(), which would copy the topic.
   const TopicPtr* stored = image_.topics_by_id.find(record.topic_id);
   if (stored == nullptr) return fail(fmt::format("cannot remove topic {}: it does not exist", record.topic_id));
-  const auto open = open_topics_.find(record.topic_id);
-  const TopicPtr topic = open == open_topics_.end() ? *stored : open->second;
+  const auto pending = mutable_topics_.find(record.topic_id);
+  const TopicPtr topic = pending == mutable_topics_.end() ? *stored : pending->second;
   image_.partition_count -= topic->partitions.size();
   image_.topics_by_name.erase(topic->name);
   image_.topics_by_id.erase(topic->id);
@@ -137,14 +137,16 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveTopicRecord& 
   }
   if (change != changes_.topics.end()) changes_.topics.erase(change);
   original_topics_.erase(record.topic_id);
-  open_topics_.erase(record.topic_id);
+  mutable_topics_.erase(record.topic_id);
   return {};
 }
 
 void MetadataDelta::clear_elr(Topic& topic) {
-  for (size_t at = 0; at < topic.partitions.size(); ++at) {
-    if (topic.partitions[at].eligible_leader_replicas.empty() && topic.partitions[at].last_known_elr.empty()) continue;
-    Partition& partition = topic.partitions.edit(at);
+  for (size_t position = 0; position < topic.partitions.size(); ++position) {
+    if (topic.partitions[position].eligible_leader_replicas.empty() &&
+        topic.partitions[position].last_known_elr.empty())
+      continue;
+    Partition& partition = topic.partitions.edit(position);
     partition.eligible_leader_replicas.clear();
     partition.last_known_elr.clear();
     ++partition.partition_epoch;
@@ -154,11 +156,11 @@ void MetadataDelta::clear_elr(Topic& topic) {
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::ClearElrRecord& record) {
   const auto has_elr = [](const Topic& topic) {
-    return std::ranges::any_of(topic.partitions, [](const Partition& one) {
-      return !one.eligible_leader_replicas.empty() || !one.last_known_elr.empty();
+    return std::ranges::any_of(topic.partitions, [](const Partition& partition) {
+      return !partition.eligible_leader_replicas.empty() || !partition.last_known_elr.empty();
     });
   };
-  flush_open_topics();
+  flush_mutable_topics();
   std::vector<Uuid> ids;
   if (record.topic_name.empty()) {
     for (const auto& [id, topic] : image_.topics_by_id)
@@ -169,7 +171,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::ClearElrRecord& rec
       return fail(fmt::format("cannot clear the ELR of topic {}: it does not exist", record.topic_name));
     if (has_elr(**topic)) ids.push_back((*topic)->id);
   }
-  for (const Uuid& id : ids) clear_elr(*open_topic(id));
+  for (const Uuid& id : ids) clear_elr(*mutable_topic(id));
   return {};
 }
 

@@ -52,9 +52,9 @@ ApiError add_component(const Component& component, EntityFilter& filter) {
 
 bool matches(const QuotaEntity& entity, const EntityFilter& filter, bool strict) {
   if (strict && entity.size() != filter.size()) return false;
-  return std::ranges::all_of(filter, [&](const auto& wanted) {
-    const auto part = entity.find(wanted.first);
-    return part != entity.end() && (wanted.second.any || part->second == wanted.second.name);
+  return std::ranges::all_of(filter, [&](const auto& component) {
+    const auto part = entity.find(component.first);
+    return part != entity.end() && (component.second.any || part->second == component.second.name);
   });
 }
 

@@ -31,29 +31,30 @@ static void add_controllers(protocol::DescribeClusterResponse& response, const M
   }
 }
 
-protocol::DescribeClusterResponse answer_describe_cluster(const protocol::DescribeClusterRequest& request,
-                                                          const MetadataImage& image, const ClientView& view,
-                                                          EndpointType asked, int32_t active_controller) {
+protocol::DescribeClusterResponse make_describe_cluster_response(const protocol::DescribeClusterRequest& request,
+                                                                 const MetadataImage& image, const ClientView& view,
+                                                                 EndpointType listener_type,
+                                                                 int32_t active_controller) {
   protocol::DescribeClusterResponse response;
-  const auto wanted = static_cast<EndpointType>(request.endpoint_type);
-  if (wanted != asked) {
-    const bool is_known = wanted == EndpointType::broker || wanted == EndpointType::controller;
+  const auto requested_type = static_cast<EndpointType>(request.endpoint_type);
+  if (requested_type != listener_type) {
+    const bool is_known = requested_type == EndpointType::broker || requested_type == EndpointType::controller;
     const ErrorCode error = view.version == 0 ? ErrorCode::invalid_request
                             : is_known        ? ErrorCode::mismatched_endpoint_type
                                               : ErrorCode::unsupported_endpoint_type;
     response.error_code = error;
     response.error_message =
         is_known ? fmt::format("The request was sent to an endpoint of type {}, but we wanted an endpoint of type {}",
-                               name_of(asked), name_of(wanted))
+                               name_of(listener_type), name_of(requested_type))
                  : fmt::format("Unsupported endpoint type {}", request.endpoint_type);
     return response;
   }
-  if (asked == EndpointType::broker)
+  if (listener_type == EndpointType::broker)
     add_brokers(response, image, view.listener, request.include_fenced_brokers);
   else
     add_controllers(response, image, view.listener);
   response.cluster_id = std::string(view.cluster_id);
-  if (asked == EndpointType::broker)
+  if (listener_type == EndpointType::broker)
     response.controller_id = visible_controller(image, view);
   else if (view.cluster_id.empty())
     response.controller_id = view.node_id;  // lets the voters of a new cluster verify which node they reached
@@ -61,7 +62,7 @@ protocol::DescribeClusterResponse answer_describe_cluster(const protocol::Descri
     response.controller_id = active_controller;
   response.endpoint_type = request.endpoint_type;
   // Keep the cluster id in the error response, because it is all that a new node needs.
-  if (asked == EndpointType::controller && image.feature_level(metadata_version_feature) > 0 &&
+  if (listener_type == EndpointType::controller && image.feature_level(metadata_version_feature) > 0 &&
       !image.metadata_version().has_controller_registration()) {
     response.error_code = ErrorCode::unsupported_version;
     response.error_message = "Direct-to-controller requests require metadata.version 3.7-IV0 or later.";

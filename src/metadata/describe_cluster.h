@@ -13,9 +13,8 @@ namespace moldau::metadata {
 enum class EndpointType : int8_t { broker = 1, controller = 2 };
 
 // `active_controller`: the id that a controller's listener reports; -1 if none is known.
-[[nodiscard]] protocol::DescribeClusterResponse answer_describe_cluster(const protocol::DescribeClusterRequest& request,
-                                                                        const MetadataImage& image,
-                                                                        const ClientView& view, EndpointType asked,
-                                                                        int32_t active_controller = -1);
+[[nodiscard]] protocol::DescribeClusterResponse make_describe_cluster_response(
+    const protocol::DescribeClusterRequest& request, const MetadataImage& image, const ClientView& view,
+    EndpointType listener_type, int32_t active_controller = -1);
 
 }  // namespace moldau::metadata

@@ -13,16 +13,16 @@ using protocol::ErrorCode;
 protocol::DescribeUserScramCredentialsResponse describe_scram_credentials(
     const protocol::DescribeUserScramCredentialsRequest& request, const MetadataImage& image) {
   protocol::DescribeUserScramCredentialsResponse response;
-  std::map<std::string, int> times_named;
+  std::map<std::string, int> occurrences;
   if (request.users)
-    for (const auto& user : *request.users) ++times_named[user.name];
-  if (times_named.empty())
-    for (const auto& [key, credential] : image.scram_credentials) times_named[key.user] = 1;
+    for (const auto& user : *request.users) ++occurrences[user.name];
+  if (occurrences.empty())
+    for (const auto& [key, credential] : image.scram_credentials) occurrences[key.user] = 1;
 
-  for (const auto& [user, times] : times_named) {
+  for (const auto& [user, count] : occurrences) {
     auto& result = response.results.emplace_back();
     result.user = user;
-    if (times > 1) {
+    if (count > 1) {
       result.error_code = ErrorCode::duplicate_resource;
       result.error_message =
           fmt::format("Cannot describe SCRAM credentials for the same user twice in a single request: {}", user);

@@ -30,7 +30,8 @@ MetadataImagePtr image_of(const MetadataRecords& records) {
 }
 
 // Returns the entities that match a filter, as TYPE=NAME,... with * for the default entity, or else the error name.
-std::vector<std::string> found(const MetadataImage& image, std::vector<Component> components, bool strict = false) {
+std::vector<std::string> matching_entities(const MetadataImage& image, std::vector<Component> components,
+                                           bool strict = false) {
   protocol::DescribeClientQuotasRequest request;
   request.components = std::move(components);
   request.strict = strict;
@@ -52,24 +53,24 @@ TEST(DescribeClientQuotas, finds_entities_by_exact_default_and_any_name) {
   const auto image = image_of({quota({{"user", "ann"}}, "producer_byte_rate", 1000),
                                quota({{"user", std::nullopt}}, "producer_byte_rate", 2000),
                                quota({{"user", "ann"}, {"client-id", "app"}}, "request_percentage", 50)});
-  EXPECT_EQ(found(*image, {}), (Entities{"client-id=app,user=ann", "user=*", "user=ann"}));
-  EXPECT_EQ(found(*image, {{"user", exact, "ann"}}), (Entities{"client-id=app,user=ann", "user=ann"}));
-  EXPECT_EQ(found(*image, {{"user", exact, "ann"}}, true), (Entities{"user=ann"}));
-  EXPECT_EQ(found(*image, {{"user", default_entity, std::nullopt}}), (Entities{"user=*"}));
-  EXPECT_EQ(found(*image, {{"client-id", any, std::nullopt}}), (Entities{"client-id=app,user=ann"}));
-  EXPECT_EQ(found(*image, {{"ip", any, std::nullopt}}), Entities{});
+  EXPECT_EQ(matching_entities(*image, {}), (Entities{"client-id=app,user=ann", "user=*", "user=ann"}));
+  EXPECT_EQ(matching_entities(*image, {{"user", exact, "ann"}}), (Entities{"client-id=app,user=ann", "user=ann"}));
+  EXPECT_EQ(matching_entities(*image, {{"user", exact, "ann"}}, true), (Entities{"user=ann"}));
+  EXPECT_EQ(matching_entities(*image, {{"user", default_entity, std::nullopt}}), (Entities{"user=*"}));
+  EXPECT_EQ(matching_entities(*image, {{"client-id", any, std::nullopt}}), (Entities{"client-id=app,user=ann"}));
+  EXPECT_EQ(matching_entities(*image, {{"ip", any, std::nullopt}}), Entities{});
 }
 
 TEST(DescribeClientQuotas, rejects_invalid_filters) {
   const std::vector<std::string> invalid{"INVALID_REQUEST"};
   const MetadataImage image;
-  EXPECT_EQ(found(image, {{"user", any, std::nullopt}, {"user", any, std::nullopt}}), invalid);
-  EXPECT_EQ(found(image, {{"", any, std::nullopt}}), invalid);
-  EXPECT_EQ(found(image, {{"user", exact, std::nullopt}}), invalid);
-  EXPECT_EQ(found(image, {{"user", default_entity, "ann"}}), invalid);
-  EXPECT_EQ(found(image, {{"user", 9, std::nullopt}}), invalid);
-  EXPECT_EQ(found(image, {{"user", any, std::nullopt}, {"ip", any, std::nullopt}}), invalid);
-  EXPECT_EQ(found(image, {{"planet", any, std::nullopt}}), std::vector<std::string>{"UNSUPPORTED_VERSION"});
+  EXPECT_EQ(matching_entities(image, {{"user", any, std::nullopt}, {"user", any, std::nullopt}}), invalid);
+  EXPECT_EQ(matching_entities(image, {{"", any, std::nullopt}}), invalid);
+  EXPECT_EQ(matching_entities(image, {{"user", exact, std::nullopt}}), invalid);
+  EXPECT_EQ(matching_entities(image, {{"user", default_entity, "ann"}}), invalid);
+  EXPECT_EQ(matching_entities(image, {{"user", 9, std::nullopt}}), invalid);
+  EXPECT_EQ(matching_entities(image, {{"user", any, std::nullopt}, {"ip", any, std::nullopt}}), invalid);
+  EXPECT_EQ(matching_entities(image, {{"planet", any, std::nullopt}}), std::vector<std::string>{"UNSUPPORTED_VERSION"});
 }
 
 TEST(DescribeScramCredentials, describes_mechanisms_and_iterations_of_all_or_listed_users) {
@@ -89,10 +90,10 @@ TEST(DescribeScramCredentials, describes_mechanisms_and_iterations_of_all_or_lis
   request.users->push_back({.name = "bob"});
   request.users->push_back({.name = "ann"});
   request.users->push_back({.name = "ann"});
-  const auto named = describe_scram_credentials(request, *image);
-  ASSERT_EQ(named.results.size(), 2U);
-  EXPECT_EQ(named.results[0].error_code, ErrorCode::duplicate_resource);
-  EXPECT_EQ(named.results[1].error_code, ErrorCode::resource_not_found);
+  const auto by_name = describe_scram_credentials(request, *image);
+  ASSERT_EQ(by_name.results.size(), 2U);
+  EXPECT_EQ(by_name.results[0].error_code, ErrorCode::duplicate_resource);
+  EXPECT_EQ(by_name.results[1].error_code, ErrorCode::resource_not_found);
 }
 
 }  // namespace

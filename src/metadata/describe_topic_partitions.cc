@@ -20,20 +20,20 @@ using DescribedTopic = DescribeTopicPartitionsResponse::DescribeTopicPartitionsR
 using DescribedPartition = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponsePartition;
 
 DescribedPartition describe_partition(const MetadataImage& image, const Partition& partition, const ClientView& view) {
-  DescribedPartition described;
-  described.partition_index = partition.index;
-  described.leader_id =
+  DescribedPartition description;
+  description.partition_index = partition.index;
+  description.leader_id =
       visible_endpoint(image, partition.leader, view.listener) != nullptr ? partition.leader : no_leader;
-  described.leader_epoch = partition.leader_epoch;
-  described.replica_nodes = partition.replicas;
-  described.isr_nodes = partition.isr;
-  described.eligible_leader_replicas = partition.eligible_leader_replicas;
-  described.last_known_elr = partition.last_known_elr;
-  described.offline_replicas = offline_replicas(image, partition, view.listener);
-  return described;
+  description.leader_epoch = partition.leader_epoch;
+  description.replica_nodes = partition.replicas;
+  description.isr_nodes = partition.isr;
+  description.eligible_leader_replicas = partition.eligible_leader_replicas;
+  description.last_known_elr = partition.last_known_elr;
+  description.offline_replicas = offline_replicas(image, partition, view.listener);
+  return description;
 }
 
-DescribedTopic missing(const std::string& name, ErrorCode error) {
+DescribedTopic topic_with_error(const std::string& name, ErrorCode error) {
   DescribedTopic topic;
   topic.name = name;
   topic.is_internal = protocol::is_internal_topic(name);
@@ -42,34 +42,34 @@ DescribedTopic missing(const std::string& name, ErrorCode error) {
 }
 
 // Collects topics until the limit is reached, then sets the cursor.
-class Collection {
+class PageBuilder {
  public:
-  Collection(const MetadataImage& image, const ClientView& view, size_t limit)
+  PageBuilder(const MetadataImage& image, const ClientView& view, size_t limit)
       : image_(image), view_(view), remaining_(limit) {}
 
   // Returns false when the response is full.
-  bool add(const std::string& name, int32_t first_partition, bool names_missing_ones) {
+  bool add(const std::string& name, int32_t first_partition, bool report_if_missing) {
     if (remaining_ == 0) {
       response.next_cursor = DescribeTopicPartitionsResponse::Cursor{name, 0, {}};
       return false;
     }
     const Topic* topic = image_.find_topic(name);
     if (topic == nullptr) {
-      if (names_missing_ones)
-        response.topics.push_back(missing(name, protocol::invalid_topic_name(name)
-                                                    ? ErrorCode::invalid_topic_exception
-                                                    : ErrorCode::unknown_topic_or_partition));
+      if (report_if_missing)
+        response.topics.push_back(topic_with_error(name, protocol::invalid_topic_name(name)
+                                                             ? ErrorCode::invalid_topic_exception
+                                                             : ErrorCode::unknown_topic_or_partition));
       return true;
     }
-    DescribedTopic described;
-    described.name = name;
-    described.topic_id = topic->id;
-    described.is_internal = protocol::is_internal_topic(name);
+    DescribedTopic description;
+    description.name = name;
+    description.topic_id = topic->id;
+    description.is_internal = protocol::is_internal_topic(name);
     const size_t begin = std::min(static_cast<size_t>(first_partition), topic->partitions.size());
     const size_t end = std::min(topic->partitions.size(), begin + remaining_);
     for (size_t i = begin; i < end; ++i)
-      described.partitions.push_back(describe_partition(image_, topic->partitions[i], view_));
-    response.topics.push_back(std::move(described));
+      description.partitions.push_back(describe_partition(image_, topic->partitions[i], view_));
+    response.topics.push_back(std::move(description));
     remaining_ -= end - begin;
     if (end == topic->partitions.size()) return true;
     response.next_cursor = DescribeTopicPartitionsResponse::Cursor{name, static_cast<int32_t>(end), {}};
@@ -86,47 +86,49 @@ class Collection {
 
 }  // namespace
 
-DescribeTopicPartitionsResponse answer_describe_topic_partitions(const DescribeTopicPartitionsRequest& request,
-                                                                 const MetadataImage& image, const ClientView& view,
-                                                                 int32_t most_partitions) {
-  const bool wants_all = request.topics.empty();
-  const std::string from = request.cursor ? request.cursor->topic_name : std::string();
+DescribeTopicPartitionsResponse make_describe_topic_partitions_response(const DescribeTopicPartitionsRequest& request,
+                                                                        const MetadataImage& image,
+                                                                        const ClientView& view,
+                                                                        int32_t max_partitions) {
+  const bool all_topics = request.topics.empty();
+  const std::string first_topic = request.cursor ? request.cursor->topic_name : std::string();
   std::set<std::string> names;
   for (const auto& topic : request.topics)
-    if (topic.name >= from) names.insert(topic.name);
-  const bool is_cursor_bad =
-      request.cursor && ((!wants_all && !names.contains(from)) || request.cursor->partition_index < 0);
-  if (is_cursor_bad) {
-    DescribeTopicPartitionsResponse refused;
-    for (const auto& topic : request.topics) refused.topics.push_back(missing(topic.name, ErrorCode::invalid_request));
-    return refused;
+    if (topic.name >= first_topic) names.insert(topic.name);
+  const bool is_cursor_invalid =
+      request.cursor && ((!all_topics && !names.contains(first_topic)) || request.cursor->partition_index < 0);
+  if (is_cursor_invalid) {
+    DescribeTopicPartitionsResponse error_response;
+    for (const auto& topic : request.topics)
+      error_response.topics.push_back(topic_with_error(topic.name, ErrorCode::invalid_request));
+    return error_response;
   }
 
   const auto first_partition = [&](const std::string& name) {
-    return request.cursor && name == from ? request.cursor->partition_index : 0;
+    return request.cursor && name == first_topic ? request.cursor->partition_index : 0;
   };
-  const int32_t limit = std::max(std::min(most_partitions, request.response_partition_limit), 1);
-  Collection collection(image, view, static_cast<size_t>(limit));
-  std::vector<DescribedTopic> hidden;
-  if (wants_all) {
-    for (auto at = image.topics_by_name.lower_bound(from); at != image.topics_by_name.end(); ++at) {
-      if (!view.access.may_describe_topic(at->first, false)) continue;
-      if (!collection.add(at->first, first_partition(at->first), false)) break;
+  const int32_t limit = std::max(std::min(max_partitions, request.response_partition_limit), 1);
+  PageBuilder page(image, view, static_cast<size_t>(limit));
+  std::vector<DescribedTopic> unauthorized;
+  if (all_topics) {
+    for (auto it = image.topics_by_name.lower_bound(first_topic); it != image.topics_by_name.end(); ++it) {
+      if (!view.access.may_describe_topic(it->first, false)) continue;
+      if (!page.add(it->first, first_partition(it->first), false)) break;
     }
   } else {
     for (const std::string& name : names) {
       if (!view.access.may_describe_topic(name, true)) {
-        hidden.push_back(missing(name, ErrorCode::topic_authorization_failed));
-        hidden.back().is_internal = false;
+        unauthorized.push_back(topic_with_error(name, ErrorCode::topic_authorization_failed));
+        unauthorized.back().is_internal = false;
         continue;
       }
-      if (!collection.add(name, first_partition(name), true)) break;
+      if (!page.add(name, first_partition(name), true)) break;
     }
   }
-  for (DescribedTopic& topic : collection.response.topics)
+  for (DescribedTopic& topic : page.response.topics)
     topic.topic_authorized_operations = view.access.topic_operations(*topic.name);
-  std::ranges::move(hidden, std::back_inserter(collection.response.topics));
-  return std::move(collection.response);
+  std::ranges::move(unauthorized, std::back_inserter(page.response.topics));
+  return std::move(page.response);
 }
 
 }  // namespace moldau::metadata

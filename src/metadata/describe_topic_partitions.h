@@ -10,8 +10,8 @@
 namespace moldau::metadata {
 
 // `max_partitions`: max.request.partition.size.limit.
-[[nodiscard]] protocol::DescribeTopicPartitionsResponse answer_describe_topic_partitions(
+[[nodiscard]] protocol::DescribeTopicPartitionsResponse make_describe_topic_partitions_response(
     const protocol::DescribeTopicPartitionsRequest& request, const MetadataImage& image, const ClientView& view,
-    int32_t most_partitions);
+    int32_t max_partitions);
 
 }  // namespace moldau::metadata

@@ -36,8 +36,8 @@ constexpr std::array<MetadataVersion, 27> versions{{
 struct Dependency {
   std::string_view feature;
   int16_t level;
-  std::string_view needs;
-  int16_t needed_level;
+  std::string_view required_feature;
+  int16_t required_level;
 };
 constexpr std::array<Dependency, 1> dependencies{{
     {eligible_leader_replicas_feature, 1, metadata_version_feature, 23},
@@ -60,8 +60,8 @@ const MetadataVersion* find_metadata_version(int16_t level) {
 const MetadataVersion* find_metadata_version(std::string_view release) {
   release = release.substr(0, release.find('.', release.find('.') + 1));  // 4.3.1 has the levels of 4.3
   const MetadataVersion* found = nullptr;
-  for (const MetadataVersion& one : versions)
-    if (one.name == release || one.name.substr(0, one.name.find('-')) == release) found = &one;
+  for (const MetadataVersion& candidate : versions)
+    if (candidate.name == release || candidate.name.substr(0, candidate.name.find('-')) == release) found = &candidate;
   return found;
 }
 
@@ -92,12 +92,12 @@ std::optional<std::string> unsupported_features(const FeatureLevels& finalized) 
 }
 
 std::optional<std::string> unmet_dependency(std::string_view feature, int16_t level, const FeatureLevels& others) {
-  for (const Dependency& one : dependencies) {
-    if (one.feature != feature || one.level != level) continue;
-    const int16_t* has = others.find(one.needs);
-    if (has == nullptr || *has < one.needed_level)
-      return fmt::format("{} could not be set to {} because it depends on {} level {}", feature, level, one.needs,
-                         one.needed_level);
+  for (const Dependency& dependency : dependencies) {
+    if (dependency.feature != feature || dependency.level != level) continue;
+    const int16_t* current_level = others.find(dependency.required_feature);
+    if (current_level == nullptr || *current_level < dependency.required_level)
+      return fmt::format("{} could not be set to {} because it depends on {} level {}", feature, level,
+                         dependency.required_feature, dependency.required_level);
   }
   return std::nullopt;
 }

@@ -7,12 +7,12 @@ namespace {
 
 TEST(FinalizedLevels, can_be_determined_before_the_bootstrap_is_written) {
   MetadataRecords records(3);
-  const std::pair<const char*, int16_t> wanted[] = {
+  const std::pair<const char*, int16_t> inputs[] = {
       {"metadata.version", 34}, {"group.version", 1}, {"share.version", 0}};
   for (size_t i = 0; i < records.size(); ++i) {
     protocol::FeatureLevelRecord record;
-    record.name = wanted[i].first;
-    record.feature_level = wanted[i].second;
+    record.name = inputs[i].first;
+    record.feature_level = inputs[i].second;
     records[i].message = record;
   }
   const FeatureLevels levels = finalized_by(records);

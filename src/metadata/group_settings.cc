@@ -12,19 +12,19 @@ int32_t group_setting(const MetadataImage& image, const std::string& group_id, c
        {std::pair(&image.find_configs(ResourceType::group, group_id), name),
         std::pair(&image.find_configs(ResourceType::broker, std::to_string(broker.node_id)), "group." + name),
         std::pair(&image.find_configs(ResourceType::broker, ""), "group." + name)}) {
-    const auto set = configs->find(key);
-    if (set == configs->end()) continue;
-    std::from_chars(set->second.data(), set->second.data() + set->second.size(), value);
+    const auto entry = configs->find(key);
+    if (entry == configs->end()) continue;
+    std::from_chars(entry->second.data(), entry->second.data() + entry->second.size(), value);
     break;
   }
   return std::clamp(value, broker.min, broker.max);
 }
 
 std::string group_setting(const MetadataImage& image, const std::string& group_id, const std::string& name,
-                          std::string otherwise) {
+                          std::string default_value) {
   const auto& configs = image.find_configs(ResourceType::group, group_id);
-  const auto set = configs.find(name);
-  return set == configs.end() ? otherwise : set->second;
+  const auto entry = configs.find(name);
+  return entry == configs.end() ? default_value : entry->second;
 }
 
 }  // namespace moldau::metadata

@@ -14,6 +14,6 @@ namespace moldau::metadata {
                                     const LimitedSetting& broker);
 // For a group config without a broker-level default.
 [[nodiscard]] std::string group_setting(const MetadataImage& image, const std::string& group_id,
-                                        const std::string& name, std::string otherwise);
+                                        const std::string& name, std::string default_value);
 
 }  // namespace moldau::metadata

@@ -13,7 +13,7 @@ namespace {
 template <class Key, class Value>
 bool same_values(const PersistentMap<Key, std::shared_ptr<const Value>>& a,
                  const PersistentMap<Key, std::shared_ptr<const Value>>& b) {
-  if (a.shares_all_with(b)) return true;
+  if (a.shares_root_with(b)) return true;
   return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(), [](const auto& x, const auto& y) {
            return x.first == y.first && (x.second == y.second || *x.second == *y.second);
          });
@@ -24,21 +24,22 @@ bool same_values(const PersistentMap<Key, std::shared_ptr<const Value>>& a,
 bool Partition::has_replica(int32_t broker) const { return std::ranges::find(replicas, broker) != replicas.end(); }
 
 Uuid Partition::directory_of(int32_t broker) const {
-  const auto at = static_cast<size_t>(std::ranges::find(replicas, broker) - replicas.begin());
-  return at < directories.size() ? directories[at] : unassigned_directory;
+  const auto position = static_cast<size_t>(std::ranges::find(replicas, broker) - replicas.begin());
+  return position < directories.size() ? directories[position] : unassigned_directory;
 }
 
 size_t Topic::position_of(int32_t index) const {
-  const auto usual = static_cast<size_t>(index);
-  if (usual < partitions.size() && partitions[usual].index == index) return usual;
+  const auto dense_position = static_cast<size_t>(index);
+  if (dense_position < partitions.size() && partitions[dense_position].index == index) return dense_position;
   const auto positions = std::views::iota(size_t{0}, partitions.size());
-  const auto found = std::ranges::lower_bound(positions, index, {}, [this](size_t at) { return partitions[at].index; });
+  const auto found =
+      std::ranges::lower_bound(positions, index, {}, [this](size_t position) { return partitions[position].index; });
   return static_cast<size_t>(found - positions.begin());
 }
 
 const Partition* Topic::find(int32_t index) const {
-  const size_t at = position_of(index);
-  return at < partitions.size() && partitions[at].index == index ? &partitions[at] : nullptr;
+  const size_t position = position_of(index);
+  return position < partitions.size() && partitions[position].index == index ? &partitions[position] : nullptr;
 }
 
 const Endpoint* Broker::find_endpoint(std::string_view listener) const {

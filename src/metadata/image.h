@@ -179,9 +179,9 @@ enum class Section : uint8_t {
   count
 };
 struct SectionBytes {
-  std::array<int64_t, static_cast<size_t>(Section::count)> of{};
-  int64_t& operator[](Section section) { return of[static_cast<size_t>(section)]; }
-  int64_t operator[](Section section) const { return of[static_cast<size_t>(section)]; }
+  std::array<int64_t, static_cast<size_t>(Section::count)> values{};
+  int64_t& operator[](Section section) { return values[static_cast<size_t>(section)]; }
+  int64_t operator[](Section section) const { return values[static_cast<size_t>(section)]; }
 };
 
 struct MetadataImage {

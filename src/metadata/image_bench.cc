@@ -8,7 +8,7 @@
 namespace moldau::metadata {
 namespace {
 
-constexpr int32_t all_partitions = 100'000;
+constexpr int32_t total_partitions = 100'000;
 
 protocol::PartitionRecord partition_record(const Uuid& topic, int32_t index) {
   protocol::PartitionRecord record;
@@ -21,13 +21,13 @@ protocol::PartitionRecord partition_record(const Uuid& topic, int32_t index) {
   return record;
 }
 
-MetadataRecords records_of_topics(int32_t topics) {
+MetadataRecords make_topic_records(int32_t topics) {
   MetadataRecords records;
   for (int32_t i = 0; i < topics; ++i) {
     protocol::TopicRecord topic;
     topic.name = "topic-" + std::to_string(i);
     topic.topic_id = Uuid{7, i + 1};
-    for (int32_t p = 0; p < all_partitions / topics; ++p) {
+    for (int32_t p = 0; p < total_partitions / topics; ++p) {
       if (p == 0) records.push_back({topic, 0});
       records.push_back({partition_record(topic.topic_id, p), 1});
     }
@@ -38,17 +38,17 @@ MetadataRecords records_of_topics(int32_t topics) {
 size_t allocated_bytes() { return mallinfo2().uordblks + mallinfo2().hblkhd; }
 
 void load(benchmark::State& state) {
-  const MetadataRecords records = records_of_topics(static_cast<int32_t>(state.range(0)));
+  const MetadataRecords records = make_topic_records(static_cast<int32_t>(state.range(0)));
   for ([[maybe_unused]] auto _ : state) {
     const size_t before = allocated_bytes();
     const auto image = image_of(records, Offset(1), LeaderEpoch(1), 0);
-    state.counters["bytes_per_partition"] = static_cast<double>(allocated_bytes() - before) / all_partitions;
+    state.counters["bytes_per_partition"] = static_cast<double>(allocated_bytes() - before) / total_partitions;
     benchmark::DoNotOptimize(image);
   }
 }
 
 void change_isr(benchmark::State& state) {
-  const MetadataRecords records = records_of_topics(static_cast<int32_t>(state.range(0)));
+  const MetadataRecords records = make_topic_records(static_cast<int32_t>(state.range(0)));
   MetadataLoader loader(*image_of(records, Offset(1), LeaderEpoch(1), 0));
   Offset next{2};
   for ([[maybe_unused]] auto _ : state) {
@@ -56,8 +56,8 @@ void change_isr(benchmark::State& state) {
     change.topic_id = Uuid{7, 1 + next.value() % state.range(0)};
     change.partition_id = 0;
     change.isr = std::vector<int32_t>{1, 2};
-    const MetadataRecords one{{change, 0}};
-    benchmark::DoNotOptimize(loader.load(one, next, LeaderEpoch(1), 0));
+    const MetadataRecords batch{{change, 0}};
+    benchmark::DoNotOptimize(loader.load(batch, next, LeaderEpoch(1), 0));
     next = next + 1;
   }
 }

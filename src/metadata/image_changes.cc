@@ -15,15 +15,15 @@ bool is_same(const std::shared_ptr<const Value>& a, const std::shared_ptr<const 
 
 // Calls `on_change(key)` for each added, removed or modified entry.
 template <class Map, class Callback>
-void compare(const Map& before, const Map& after, const Callback& note) {
-  if (before.shares_all_with(after)) return;
+void compare(const Map& before, const Map& after, const Callback& on_change) {
+  if (before.shares_root_with(after)) return;
   for (const auto& [key, value] : after)
-    if (const auto* old = before.find(key); old == nullptr || !is_same(*old, value)) note(key);
+    if (const auto* old = before.find(key); old == nullptr || !is_same(*old, value)) on_change(key);
   for (const auto& [key, value] : before)
-    if (!after.contains(key)) note(key);
+    if (!after.contains(key)) on_change(key);
 }
 
-MetadataChanges::TopicChange change_of(const Topic* before, const Topic& after) {
+MetadataChanges::TopicChange diff_topic(const Topic* before, const Topic& after) {
   MetadataChanges::TopicChange change;
   change.is_new = before == nullptr;
   for (const Partition& partition : after.partitions) {
@@ -40,7 +40,7 @@ MetadataChanges changes_between(const MetadataImage& before, const MetadataImage
   for (const auto& [id, topic] : after.topics_by_id) {
     const Topic* old = before.find_topic(id);
     if (old == topic.get()) continue;
-    if (MetadataChanges::TopicChange change = change_of(old, *topic); change.is_new || !change.partitions.empty())
+    if (MetadataChanges::TopicChange change = diff_topic(old, *topic); change.is_new || !change.partitions.empty())
       changes.topics.emplace(id, std::move(change));
   }
   for (const auto& [id, topic] : before.topics_by_id)

@@ -26,9 +26,10 @@ TEST(MetadataRecord, reports_unknown_record_type_or_version) {
 }
 
 TEST(MetadataRecord, rejects_truncated_records_and_trailing_bytes) {
-  const Bytes whole = encode_record(register_record(1, 5));
-  for (size_t size = 0; size < whole.size(); ++size) EXPECT_FALSE(decode_record(ByteView(whole).first(size))) << size;
-  Bytes longer = whole;
+  const Bytes encoded = encode_record(register_record(1, 5));
+  for (size_t size = 0; size < encoded.size(); ++size)
+    EXPECT_FALSE(decode_record(ByteView(encoded).first(size))) << size;
+  Bytes longer = encoded;
   longer.push_back(std::byte{0});
   EXPECT_FALSE(decode_record(longer));
 }

@@ -51,7 +51,7 @@ std::vector<Batch> batches_of(const std::string& file) {
   return batches;
 }
 
-MetadataRecords decoded(const std::vector<Bytes>& values) {
+MetadataRecords decode_all(const std::vector<Bytes>& values) {
   MetadataRecords records;
   for (const Bytes& value : values) {
     auto record = decode_record(value);
@@ -62,29 +62,30 @@ MetadataRecords decoded(const std::vector<Bytes>& values) {
 }
 
 // Replays the log up to `end`, which must be the start of a batch.
-MetadataImagePtr replayed(const std::string& directory, Offset end = Offset(INT64_MAX)) {
+MetadataImagePtr replay_log(const std::string& directory, Offset end = Offset(INT64_MAX)) {
   MetadataLoader loader;
   loader.set_kraft_version(1);
   for (const Batch& batch : batches_of(vector_file(directory + "/00000000000000000000.log"))) {
     if (batch.base_offset >= end) break;
-    const auto published = loader.load(decoded(batch.values), batch.base_offset, batch.epoch, batch.timestamp_ms);
+    const auto published = loader.load(decode_all(batch.values), batch.base_offset, batch.epoch, batch.timestamp_ms);
     EXPECT_TRUE(published) << published.error();
   }
   return loader.image();
 }
 
-std::string list(const std::vector<int32_t>& ids) { return fmt::format("[{}]", fmt::join(ids, ",")); }
+std::string format_ids(const std::vector<int32_t>& ids) { return fmt::format("[{}]", fmt::join(ids, ",")); }
 
 // In the format of expected.txt.
-std::string told(const MetadataImage& image) {
+std::string dump_image(const MetadataImage& image) {
   std::vector<std::string> lines;
   for (const auto& [name, level] : image.features) lines.push_back(fmt::format("feature {} {}", name, level));
   lines.push_back(fmt::format("feature kraft.version {}", image.feature_level("kraft.version")));
   for (const auto& [name, topic] : image.topics_by_name) {
     lines.push_back(fmt::format("topic {} {} {}", name, topic->id, topic->partitions.size()));
-    for (const Partition& one : topic->partitions)
-      lines.push_back(fmt::format("partition {}-{} leader {} replicas {} isr {} elr {}", name, one.index, one.leader,
-                                  list(one.replicas), list(one.isr), list(one.eligible_leader_replicas)));
+    for (const Partition& entry : topic->partitions)
+      lines.push_back(fmt::format("partition {}-{} leader {} replicas {} isr {} elr {}", name, entry.index,
+                                  entry.leader, format_ids(entry.replicas), format_ids(entry.isr),
+                                  format_ids(entry.eligible_leader_replicas)));
   }
   for (const auto& [resource, configs] : image.configs)
     for (const auto& [key, value] : *configs)
@@ -119,12 +120,12 @@ TEST(KafkaMetadataLog, records_round_trip_byte_for_byte) {
 
 TEST(KafkaMetadataLog, replay_matches_state_observed_by_clients) {
   // At offset 277 the node began to shut down; the clients' requests came before that.
-  EXPECT_EQ(told(*replayed("clean", Offset(277))), vector_file("clean/expected.txt"));
-  EXPECT_EQ(told(*replayed("killed")), vector_file("killed/expected.txt"));
+  EXPECT_EQ(dump_image(*replay_log("clean", Offset(277))), vector_file("clean/expected.txt"));
+  EXPECT_EQ(dump_image(*replay_log("killed")), vector_file("killed/expected.txt"));
 }
 
 TEST(KafkaMetadataLog, after_a_clean_shutdown_partitions_have_an_eligible_leader) {
-  const MetadataImagePtr image = replayed("clean");
+  const MetadataImagePtr image = replay_log("clean");
   EXPECT_TRUE(image->find_broker(1)->fenced);
   EXPECT_TRUE(image->find_broker(1)->in_controlled_shutdown);
   const Partition& partition = image->find_topic("codecs")->partitions.at(3);
@@ -137,23 +138,23 @@ TEST(KafkaMetadataLog, after_a_clean_shutdown_partitions_have_an_eligible_leader
 TEST(KafkaMetadataLog, snapshot_equals_log_replayed_to_its_offset) {
   const auto batches = batches_of(vector_file("clean/00000000000000000258-0000000001.checkpoint"));
   MetadataRecords records;
-  for (const Batch& batch : batches) std::ranges::move(decoded(batch.values), std::back_inserter(records));
+  for (const Batch& batch : batches) std::ranges::move(decode_all(batch.values), std::back_inserter(records));
   auto snapshot = image_of(records, Offset(257), LeaderEpoch(1), 0);
   ASSERT_TRUE(snapshot) << snapshot.error();
   MetadataImage with_kraft_version = **snapshot;
   with_kraft_version.kraft_version = 1;
-  const MetadataImagePtr log = replayed("clean", Offset(258));
-  EXPECT_EQ(told(with_kraft_version), told(*log));
+  const MetadataImagePtr log = replay_log("clean", Offset(258));
+  EXPECT_EQ(dump_image(with_kraft_version), dump_image(*log));
   EXPECT_TRUE(same_content(with_kraft_version, *log));
 
   // Moldau would write the same records; only the order of records, and of features in a registration, may differ.
-  const auto sorted_hex = [](const MetadataRecords& of) {
+  const auto sorted_hex = [](const MetadataRecords& input) {
     std::vector<std::string> hex;
-    for (MetadataRecord record : of) {
+    for (MetadataRecord record : input) {
       std::visit(
           [](auto& message) {
             if constexpr (requires { message.features; })
-              std::ranges::sort(message.features, {}, [](const auto& one) { return one.name; });
+              std::ranges::sort(message.features, {}, [](const auto& entry) { return entry.name; });
           },
           record.message);
       hex.push_back(to_hex(encode_record(record)));

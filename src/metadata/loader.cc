@@ -7,7 +7,7 @@
 
 namespace moldau::metadata {
 
-MetadataChanges merged(MetadataChanges first, const MetadataChanges& second) {
+MetadataChanges merge_changes(MetadataChanges first, const MetadataChanges& second) {
   for (const TopicPtr& topic : second.deleted_topics) {
     const auto change = first.topics.find(topic->id);
     const bool was_new = change != first.topics.end() && change->second.is_new;
@@ -15,9 +15,9 @@ MetadataChanges merged(MetadataChanges first, const MetadataChanges& second) {
     if (!was_new) first.deleted_topics.push_back(topic);
   }
   for (const auto& [id, change] : second.topics) {
-    auto& into = first.topics[id];
-    into.is_new = into.is_new || change.is_new;
-    into.partitions.insert(change.partitions.begin(), change.partitions.end());
+    auto& target = first.topics[id];
+    target.is_new = target.is_new || change.is_new;
+    target.partitions.insert(change.partitions.begin(), change.partitions.end());
   }
   first.brokers.insert(second.brokers.begin(), second.brokers.end());
   first.configs.insert(second.configs.begin(), second.configs.end());
@@ -33,12 +33,12 @@ MetadataChanges merged(MetadataChanges first, const MetadataChanges& second) {
 
 MetadataLoader::MetadataLoader() : MetadataLoader(std::make_shared<const MetadataImage>()) {}
 
-MetadataLoader::MetadataLoader(MetadataImagePtr start) : image_(std::move(start)), settled_(image_) {}
+MetadataLoader::MetadataLoader(MetadataImagePtr start) : image_(std::move(start)), stable_image_(image_) {}
 
-void MetadataLoader::settle(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms) {
-  if (!delta_) delta_.emplace(settled_);
-  settled_ = delta_->finish(last_offset, epoch, timestamp_ms);
-  changes_ = merged(std::move(changes_), delta_->changes());
+void MetadataLoader::flush_delta(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms) {
+  if (!delta_) delta_.emplace(stable_image_);
+  stable_image_ = delta_->finish(last_offset, epoch, timestamp_ms);
+  changes_ = merge_changes(std::move(changes_), delta_->changes());
   delta_.reset();
 }
 
@@ -50,7 +50,7 @@ result<std::optional<PublishedMetadata>, std::string> MetadataLoader::load(std::
     if (std::holds_alternative<protocol::BeginTransactionRecord>(record.message)) {
       if (in_transaction_)
         return fail(fmt::format("nested metadata transaction: unexpected BeginTransactionRecord at offset {}", offset));
-      settle(offset - 1, epoch, timestamp_ms);
+      flush_delta(offset - 1, epoch, timestamp_ms);
       in_transaction_ = true;
     } else if (std::holds_alternative<protocol::EndTransactionRecord>(record.message)) {
       if (!in_transaction_)
@@ -62,7 +62,7 @@ result<std::optional<PublishedMetadata>, std::string> MetadataLoader::load(std::
       delta_.reset();
       in_transaction_ = false;
     } else {
-      if (!delta_) delta_.emplace(settled_);
+      if (!delta_) delta_.emplace(stable_image_);
       if (auto applied = delta_->apply(record); !applied)
         return fail(
             fmt::format("the {} at offset {} cannot be replayed: {}", record_name(record), offset, applied.error()));
@@ -73,14 +73,14 @@ result<std::optional<PublishedMetadata>, std::string> MetadataLoader::load(std::
   // (KIP-868).
   if (in_transaction_) return std::nullopt;
 
-  settle(offset - 1, epoch, timestamp_ms);
-  if (kraft_version_ && settled_->kraft_version != *kraft_version_) {
-    auto with_version = std::make_shared<MetadataImage>(*settled_);
+  flush_delta(offset - 1, epoch, timestamp_ms);
+  if (kraft_version_ && stable_image_->kraft_version != *kraft_version_) {
+    auto with_version = std::make_shared<MetadataImage>(*stable_image_);
     with_version->kraft_version = *kraft_version_;
-    settled_ = std::move(with_version);
+    stable_image_ = std::move(with_version);
     changes_.features = true;
   }
-  image_ = settled_;
+  image_ = stable_image_;
   return PublishedMetadata{image_, std::exchange(changes_, {})};
 }
 

@@ -41,10 +41,10 @@ class MetadataLoader {
   [[nodiscard]] bool is_in_transaction() const { return in_transaction_; }
 
  private:
-  void settle(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms);
+  void flush_delta(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms);
 
   MetadataImagePtr image_;              // published
-  MetadataImagePtr settled_;            // includes unpublished changes, but not those of an open transaction
+  MetadataImagePtr stable_image_;       // includes unpublished changes, but not those of an open transaction
   MetadataChanges changes_;             // difference between image_ and stable_image_
   std::optional<MetadataDelta> delta_;  // based on stable_image_
   bool in_transaction_ = false;
@@ -52,7 +52,7 @@ class MetadataLoader {
 };
 
 // Combines two consecutive sets of changes.
-[[nodiscard]] MetadataChanges merged(MetadataChanges first, const MetadataChanges& second);
+[[nodiscard]] MetadataChanges merge_changes(MetadataChanges first, const MetadataChanges& second);
 
 // Builds an image from a complete list of records: a snapshot, or a log from its first record.
 [[nodiscard]] result<MetadataImagePtr, std::string> image_of(std::span<const MetadataRecord> records,

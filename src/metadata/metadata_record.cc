@@ -13,8 +13,8 @@
 namespace moldau::metadata {
 
 MetadataRecord::MetadataRecord() = default;
-MetadataRecord::MetadataRecord(Message with_message, int16_t in_version)
-    : message(std::move(with_message)), version(in_version) {}
+MetadataRecord::MetadataRecord(Message record_message, int16_t record_version)
+    : message(std::move(record_message)), version(record_version) {}
 MetadataRecord::MetadataRecord(const MetadataRecord&) = default;
 MetadataRecord::MetadataRecord(MetadataRecord&&) noexcept = default;
 MetadataRecord& MetadataRecord::operator=(const MetadataRecord&) = default;
@@ -30,7 +30,7 @@ struct RecordType {
   protocol::VersionRange versions;
   void (*read_new)(protocol::Reader& reader, MetadataRecord::Message& message, int16_t version) = nullptr;
 };
-constexpr size_t highest_type = 29;
+constexpr size_t max_record_type = 29;
 
 template <class Message>
 void read_new(protocol::Reader& reader, MetadataRecord::Message& message, int16_t version) {
@@ -38,8 +38,8 @@ void read_new(protocol::Reader& reader, MetadataRecord::Message& message, int16_
 }
 
 template <class... Message>
-constexpr std::array<RecordType, highest_type + 1> types_by_number(const std::variant<Message...>*) {
-  std::array<RecordType, highest_type + 1> table{};
+constexpr std::array<RecordType, max_record_type + 1> types_by_number(const std::variant<Message...>*) {
+  std::array<RecordType, max_record_type + 1> table{};
   ((table[Message::record_type] = {Message::message_name, Message::valid_versions, &read_new<Message>}), ...);
   return table;
 }
@@ -77,7 +77,7 @@ result<MetadataRecord, std::string> decode_record(ByteView value) {
   const auto frame = protocol::read_metadata_frame(reader);
   if (!frame) return fail(describe(frame.error()));
   const auto type = static_cast<size_t>(frame->type);
-  if (type > highest_type || record_types[type].name.empty())
+  if (type > max_record_type || record_types[type].name.empty())
     return fail(fmt::format("unknown metadata record type {}: the log was written by a newer Kafka or Moldau", type));
   const auto& [name, versions, read_new] = record_types[type];
   if (!versions.contains(frame->version))

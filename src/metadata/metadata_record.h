@@ -58,7 +58,7 @@ struct MetadataRecord {
 
   // Defined out of line, because instantiating this large variant in every user slowed down compilation.
   MetadataRecord();
-  MetadataRecord(Message with_message, int16_t in_version);
+  MetadataRecord(Message record_message, int16_t record_version);
   MetadataRecord(const MetadataRecord&);
   MetadataRecord(MetadataRecord&&) noexcept;
   MetadataRecord& operator=(const MetadataRecord&);

@@ -23,8 +23,8 @@ constexpr int16_t first_version_with_topic_ids_in_request = 12;
 constexpr int16_t last_version_with_cluster_operations = 10;
 
 // Filters out offline replicas. Version 0 omits them and reports REPLICA_NOT_AVAILABLE for the partition.
-std::vector<int32_t> visible_ones(const MetadataImage& image, const std::vector<int32_t>& brokers,
-                                  std::string_view listener) {
+std::vector<int32_t> visible_brokers(const MetadataImage& image, const std::vector<int32_t>& brokers,
+                                     std::string_view listener) {
   std::vector<int32_t> visible;
   for (const int32_t broker : brokers)
     if (is_visible(image, broker, listener)) visible.push_back(broker);
@@ -32,42 +32,43 @@ std::vector<int32_t> visible_ones(const MetadataImage& image, const std::vector<
 }
 
 ResponsePartition describe(const MetadataImage& image, const Partition& partition, const ClientView& view) {
-  ResponsePartition described;
-  described.partition_index = partition.index;
-  described.leader_epoch = partition.leader_epoch;
-  described.replica_nodes = partition.replicas;
-  described.isr_nodes = partition.isr;
+  ResponsePartition description;
+  description.partition_index = partition.index;
+  description.leader_epoch = partition.leader_epoch;
+  description.replica_nodes = partition.replicas;
+  description.isr_nodes = partition.isr;
   if (view.version == 0) {
-    described.replica_nodes = visible_ones(image, partition.replicas, view.listener);
-    described.isr_nodes = visible_ones(image, partition.isr, view.listener);
+    description.replica_nodes = visible_brokers(image, partition.replicas, view.listener);
+    description.isr_nodes = visible_brokers(image, partition.isr, view.listener);
   }
-  described.offline_replicas = offline_replicas(image, partition, view.listener);
+  description.offline_replicas = offline_replicas(image, partition, view.listener);
   ErrorCode error = ErrorCode::none;
   if (visible_endpoint(image, partition.leader, view.listener) != nullptr) {
-    described.leader_id = partition.leader;
-    const bool lacks_replicas =
-        described.replica_nodes.size() < partition.replicas.size() || described.isr_nodes.size() < partition.isr.size();
+    description.leader_id = partition.leader;
+    const bool lacks_replicas = description.replica_nodes.size() < partition.replicas.size() ||
+                                description.isr_nodes.size() < partition.isr.size();
     if (lacks_replicas) error = ErrorCode::replica_not_available;
   } else {
-    described.leader_id = no_leader;
+    description.leader_id = no_leader;
     const bool is_listener_missing = image.find_broker(partition.leader) != nullptr && view.version >= 6;
     error = is_listener_missing ? ErrorCode::listener_not_found : ErrorCode::leader_not_available;
   }
-  described.error_code = error;
-  return described;
+  description.error_code = error;
+  return description;
 }
 
 ResponseTopic describe(const MetadataImage& image, const Topic& topic, const ClientView& view) {
-  ResponseTopic described;
-  described.name = topic.name;
-  described.topic_id = topic.id;
-  described.is_internal = protocol::is_internal_topic(topic.name);
-  described.partitions.reserve(topic.partitions.size());
-  for (const Partition& partition : topic.partitions) described.partitions.push_back(describe(image, partition, view));
-  return described;
+  ResponseTopic description;
+  description.name = topic.name;
+  description.topic_id = topic.id;
+  description.is_internal = protocol::is_internal_topic(topic.name);
+  description.partitions.reserve(topic.partitions.size());
+  for (const Partition& partition : topic.partitions)
+    description.partitions.push_back(describe(image, partition, view));
+  return description;
 }
 
-ResponseTopic missing(std::optional<std::string> name, const Uuid& id, ErrorCode error) {
+ResponseTopic error_topic(std::optional<std::string> name, const Uuid& id, ErrorCode error) {
   ResponseTopic topic;
   topic.is_internal = name && protocol::is_internal_topic(*name);
   topic.name = std::move(name);
@@ -103,19 +104,19 @@ void add_all_topics(const MetadataImage& image, const ClientView& view, Metadata
 
 void add_by_id(const std::set<Uuid>& ids, const MetadataImage& image, const ClientView& view,
                MetadataResponse& response) {
-  std::vector<ResponseTopic> hidden;
+  std::vector<ResponseTopic> unauthorized;
   for (const Uuid& id : ids)
     if (image.find_topic(id) == nullptr)
-      response.topics.push_back(missing(std::nullopt, id, ErrorCode::unknown_topic_id));
+      response.topics.push_back(error_topic(std::nullopt, id, ErrorCode::unknown_topic_id));
   for (const Uuid& id : ids) {
     const Topic* topic = image.find_topic(id);
     if (topic == nullptr) continue;
     if (view.access.may_describe_topic(topic->name, true))
       response.topics.push_back(describe(image, *topic, view));
     else  // the client already knows the id
-      hidden.push_back(missing(std::nullopt, id, ErrorCode::topic_authorization_failed));
+      unauthorized.push_back(error_topic(std::nullopt, id, ErrorCode::topic_authorization_failed));
   }
-  std::ranges::move(hidden, std::back_inserter(response.topics));
+  std::ranges::move(unauthorized, std::back_inserter(response.topics));
 }
 
 // Adds existing topics, then missing ones, then those that the client may not create or describe. If `may_create`,
@@ -125,31 +126,31 @@ std::vector<std::string> add_by_name(const MetadataRequest& request, const Metad
   std::set<std::string_view> seen;
   std::vector<std::string> absent;
   std::vector<ResponseTopic> not_creatable;
-  std::vector<ResponseTopic> hidden;
+  std::vector<ResponseTopic> unauthorized;
   for (const auto& topic : *request.topics) {
     if (!topic.name || !seen.insert(*topic.name).second) continue;
     if (!view.access.may_describe_topic(*topic.name, true)) {
       // Do not reveal whether the topic exists or is internal.
-      hidden.push_back(missing(topic.name, {}, ErrorCode::topic_authorization_failed));
-      hidden.back().is_internal = false;
+      unauthorized.push_back(error_topic(topic.name, {}, ErrorCode::topic_authorization_failed));
+      unauthorized.back().is_internal = false;
     } else if (const Topic* found = image.find_topic(*topic.name)) {
       response.topics.push_back(describe(image, *found, view));
     } else if (may_create && !view.access.may_create_topic(*topic.name)) {
-      not_creatable.push_back(missing(topic.name, {}, ErrorCode::topic_authorization_failed));
+      not_creatable.push_back(error_topic(topic.name, {}, ErrorCode::topic_authorization_failed));
     } else {
       absent.push_back(*topic.name);
     }
   }
-  std::vector<std::string> good_names;
+  std::vector<std::string> creatable_names;
   for (const std::string& name : absent) {
-    const bool is_good = !protocol::invalid_topic_name(name);
+    const bool is_valid = !protocol::invalid_topic_name(name);
     response.topics.push_back(
-        missing(name, {}, is_good ? ErrorCode::unknown_topic_or_partition : ErrorCode::invalid_topic_exception));
-    if (is_good && may_create) good_names.push_back(name);
+        error_topic(name, {}, is_valid ? ErrorCode::unknown_topic_or_partition : ErrorCode::invalid_topic_exception));
+    if (is_valid && may_create) creatable_names.push_back(name);
   }
   std::ranges::move(not_creatable, std::back_inserter(response.topics));
-  std::ranges::move(hidden, std::back_inserter(response.topics));
-  return good_names;
+  std::ranges::move(unauthorized, std::back_inserter(response.topics));
+  return creatable_names;
 }
 
 // Kafka omits the authorized operations for topics that it did not look up.
@@ -159,31 +160,32 @@ bool has_operations(const ResponseTopic& topic) {
 
 }  // namespace
 
-MetadataAnswer answer_metadata(const MetadataRequest& request, const MetadataImage& image, const ClientView& view,
-                               bool may_create) {
-  MetadataAnswer answer;
-  MetadataResponse& response = answer.response;
+MetadataResult make_metadata_response(const MetadataRequest& request, const MetadataImage& image,
+                                      const ClientView& view, bool may_create) {
+  MetadataResult metadata_result;
+  MetadataResponse& response = metadata_result.response;
   if (is_malformed(request, view.version)) {
     for (const auto& topic : *request.topics)
-      response.topics.push_back(missing(topic.name.value_or(""), {}, ErrorCode::invalid_request));
+      response.topics.push_back(error_topic(topic.name.value_or(""), {}, ErrorCode::invalid_request));
     response.error_code = ErrorCode::invalid_request;
-    return answer;
+    return metadata_result;
   }
 
   add_brokers(image, view, response);
   response.cluster_id = std::string(view.cluster_id);
 
-  const bool wants_all = !request.topics || (view.version == 0 && request.topics->empty());
+  const bool all_topics = !request.topics || (view.version == 0 && request.topics->empty());
   std::set<Uuid> ids;
-  if (!wants_all)
+  if (!all_topics)
     for (const auto& topic : *request.topics)
       if (!topic.topic_id.is_zero()) ids.insert(topic.topic_id);
-  if (wants_all) {
+  if (all_topics) {
     add_all_topics(image, view, response);
   } else if (!ids.empty()) {
     add_by_id(ids, image, view, response);
   } else {
-    answer.to_create = add_by_name(request, image, view, may_create && request.allow_auto_topic_creation, response);
+    metadata_result.to_create =
+        add_by_name(request, image, view, may_create && request.allow_auto_topic_creation, response);
   }
 
   if (request.include_topic_authorized_operations)
@@ -191,7 +193,7 @@ MetadataAnswer answer_metadata(const MetadataRequest& request, const MetadataIma
       if (has_operations(topic)) topic.topic_authorized_operations = view.access.topic_operations(*topic.name);
   if (request.include_cluster_authorized_operations && view.version <= last_version_with_cluster_operations)
     response.cluster_authorized_operations = view.access.cluster_operations();
-  return answer;
+  return metadata_result;
 }
 
 }  // namespace moldau::metadata

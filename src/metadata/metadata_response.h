@@ -11,7 +11,7 @@
 
 namespace moldau::metadata {
 
-struct MetadataAnswer {
+struct MetadataResult {
   protocol::MetadataResponse response;
   // Missing topics to create automatically. The response still contains UNKNOWN_TOPIC_OR_PARTITION for them, and the
   // client retries. Empty unless `may_create`.
@@ -19,7 +19,8 @@ struct MetadataAnswer {
 };
 
 // `may_create`: auto.create.topics.enable.
-[[nodiscard]] MetadataAnswer answer_metadata(const protocol::MetadataRequest& request, const MetadataImage& image,
-                                             const ClientView& view, bool may_create);
+[[nodiscard]] MetadataResult make_metadata_response(const protocol::MetadataRequest& request,
+                                                    const MetadataImage& image, const ClientView& view,
+                                                    bool may_create);
 
 }  // namespace moldau::metadata

@@ -9,16 +9,17 @@
 namespace moldau::metadata {
 
 static result<int16_t, std::string> metadata_version_of(const NewClusterFeatures& features) {
-  const auto chosen = features.chosen.find(metadata_version_feature);
-  if (chosen != features.chosen.end() && features.release)
+  const auto explicit_level = features.overrides.find(metadata_version_feature);
+  if (explicit_level != features.overrides.end() && features.release)
     return fail(std::string("specify either a release version or metadata.version, not both"));
-  if (chosen != features.chosen.end()) return chosen->second;
+  if (explicit_level != features.overrides.end()) return explicit_level->second;
   if (!features.release) return default_metadata_version;
   if (const MetadataVersion* version = find_metadata_version(*features.release)) return version->level;
   return fail(fmt::format("release {} is unknown: choose one from 3.3 to 4.4", *features.release));
 }
 
-static result<void, std::string> check_chosen(const std::string& name, int16_t level, bool has_dynamic_quorum) {
+static result<void, std::string> check_feature_override(const std::string& name, int16_t level,
+                                                        bool has_dynamic_quorum) {
   const Feature* feature = find_feature(name);
   if (feature == nullptr)
     return fail(fmt::format("unknown feature {}: the features are {}", name,
@@ -31,15 +32,15 @@ static result<void, std::string> check_chosen(const std::string& name, int16_t l
   return {};
 }
 
-result<FeatureLevels, std::string> levels_of_new_cluster(const NewClusterFeatures& features) {
-  for (const auto& [name, level] : features.chosen)
-    MOLDAU_CHECK(check_chosen(name, level, features.has_dynamic_quorum));
+result<FeatureLevels, std::string> bootstrap_feature_levels(const NewClusterFeatures& features) {
+  for (const auto& [name, level] : features.overrides)
+    MOLDAU_CHECK(check_feature_override(name, level, features.has_dynamic_quorum));
   MOLDAU_TRY(const int16_t metadata_version, metadata_version_of(features));
   FeatureLevels levels;
   for (const Feature& feature : supported_features()) {
-    const auto chosen = features.chosen.find(feature.name);
+    const auto explicit_level = features.overrides.find(feature.name);
     int16_t level = default_level(feature, metadata_version);
-    if (chosen != features.chosen.end()) level = chosen->second;
+    if (explicit_level != features.overrides.end()) level = explicit_level->second;
     if (feature.name == kraft_version_feature) level = features.has_dynamic_quorum ? 1 : 0;
     if (level > 0) levels.insert_or_assign(std::string(feature.name), level);
   }

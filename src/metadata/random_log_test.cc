@@ -20,7 +20,7 @@ class RandomLog {
     switch (random_() % 13) {
       case 0:
       case 1: {
-        const int64_t number = ++topics_made_;
+        const int64_t number = ++topics_created_;
         topics_.push_back({id_of(number), fmt::format("t{}", number), 0});
         return topic_record(topics_.back().name, topics_.back().id);
       }
@@ -48,19 +48,19 @@ class RandomLog {
         break;
       case 6:
         if (!topics_.empty() && random_() % 2 == 0) {
-          const size_t at = random_() % topics_.size();
-          const Uuid id = topics_[at].id;
-          topics_.erase(topics_.begin() + static_cast<std::ptrdiff_t>(at));
+          const size_t index = random_() % topics_.size();
+          const Uuid id = topics_[index].id;
+          topics_.erase(topics_.begin() + static_cast<std::ptrdiff_t>(index));
           return remove_record(id);
         }
         break;
       case 7: {
         const KnownTopic* topic = any_topic();
-        const bool of_topic = topic != nullptr && random_() % 2 == 0;
-        const bool sets = random_() % 3 != 0;
-        return config_record(of_topic ? ResourceType::topic : ResourceType::broker, of_topic ? topic->name : "",
+        const bool for_topic = topic != nullptr && random_() % 2 == 0;
+        const bool is_set = random_() % 3 != 0;
+        return config_record(for_topic ? ResourceType::topic : ResourceType::broker, for_topic ? topic->name : "",
                              fmt::format("key{}", random_() % 4),
-                             sets ? std::optional(fmt::format("{}", random_() % 100)) : std::nullopt);
+                             is_set ? std::optional(fmt::format("{}", random_() % 100)) : std::nullopt);
       }
       case 8:
         return register_record(pick(1, 3), static_cast<int64_t>(++epochs_));
@@ -113,13 +113,13 @@ class RandomLog {
     int32_t partitions = 0;
   };
   KnownTopic* any_topic() { return topics_.empty() ? nullptr : &topics_[random_() % topics_.size()]; }
-  int32_t pick(int32_t least, int32_t most) {
-    return least + static_cast<int32_t>(random_() % static_cast<uint64_t>(most - least + 1));
+  int32_t pick(int32_t min, int32_t max) {
+    return min + static_cast<int32_t>(random_() % static_cast<uint64_t>(max - min + 1));
   }
 
   std::mt19937_64 random_;
   std::vector<KnownTopic> topics_;
-  int64_t topics_made_ = 0;
+  int64_t topics_created_ = 0;
   int64_t producer_ids_ = 0;
   uint64_t epochs_ = 0;
   uint64_t acls_ = 0;
@@ -131,26 +131,29 @@ TEST(RandomLog, snapshot_plus_log_suffix_equals_full_replay) {
     MetadataRecords records{feature_record("metadata.version", latest_metadata_version)};
     for (int i = 0; i < 400; ++i) records.push_back(log.next());
     std::mt19937_64 random(seed);
-    const size_t cut = random() % records.size();
+    const size_t split_index = random() % records.size();
     const std::span<const MetadataRecord> all = records;
 
-    MetadataLoader whole;
-    for (size_t at = 0; at < all.size();) {
-      const size_t size = std::min<size_t>(1 + random() % 20, all.size() - at);
-      const auto published = whole.load(all.subspan(at, size), Offset(static_cast<int64_t>(at)), LeaderEpoch(1), 0);
+    MetadataLoader full_replay;
+    for (size_t index = 0; index < all.size();) {
+      const size_t size = std::min<size_t>(1 + random() % 20, all.size() - index);
+      const auto published =
+          full_replay.load(all.subspan(index, size), Offset(static_cast<int64_t>(index)), LeaderEpoch(1), 0);
       ASSERT_TRUE(published) << published.error();
-      at += size;
+      index += size;
     }
 
     // Encode and decode the records, as in a snapshot file.
     MetadataRecords snapshot;
     for (const MetadataRecord& record : snapshot_records(
-             *image_with(MetadataRecords(records.begin(), records.begin() + static_cast<std::ptrdiff_t>(cut)))))
+             *image_with(MetadataRecords(records.begin(), records.begin() + static_cast<std::ptrdiff_t>(split_index)))))
       snapshot.push_back(decode_record(encode_record(record)).value());
-    MetadataLoader continued(image_with(snapshot));
-    const auto published = continued.load(all.subspan(cut), Offset(static_cast<int64_t>(cut)), LeaderEpoch(1), 0);
+    MetadataLoader from_snapshot(image_with(snapshot));
+    const auto published =
+        from_snapshot.load(all.subspan(split_index), Offset(static_cast<int64_t>(split_index)), LeaderEpoch(1), 0);
     ASSERT_TRUE(published) << published.error();
-    EXPECT_TRUE(same_content(*whole.image(), *continued.image())) << "seed " << seed << " split " << cut;
+    EXPECT_TRUE(same_content(*full_replay.image(), *from_snapshot.image()))
+        << "seed " << seed << " split " << split_index;
   }
 }
 
@@ -160,15 +163,15 @@ void expect_every_difference(const MetadataImage& before, const MetadataImage& a
     const auto change = changes.topics.find(id);
     EXPECT_EQ(old == nullptr, change != changes.topics.end() && change->second.is_new);
     for (const Partition& partition : topic->partitions) {
-      const Partition* was = old == nullptr ? nullptr : old->find(partition.index);
-      if (was != nullptr && *was == partition) continue;
+      const Partition* old_partition = old == nullptr ? nullptr : old->find(partition.index);
+      if (old_partition != nullptr && *old_partition == partition) continue;
       ASSERT_NE(change, changes.topics.end());
       EXPECT_TRUE(change->second.partitions.contains(partition.index));
     }
   }
-  size_t gone = 0;
-  for (const auto& [id, topic] : before.topics_by_id) gone += after.find_topic(id) == nullptr ? 1 : 0;
-  EXPECT_EQ(gone, changes.deleted_topics.size());
+  size_t deleted = 0;
+  for (const auto& [id, topic] : before.topics_by_id) deleted += after.find_topic(id) == nullptr ? 1 : 0;
+  EXPECT_EQ(deleted, changes.deleted_topics.size());
 }
 
 TEST(RandomLog, the_changes_include_every_topic_that_differs) {

@@ -3,9 +3,9 @@
 namespace moldau::metadata {
 namespace {
 
-int64_t entry_bytes(const auto&... texts) {
+int64_t entry_bytes(const auto&... fields) {
   constexpr int64_t node_bytes = 200;
-  return (node_bytes + ... + std::ssize(texts));
+  return (node_bytes + ... + std::ssize(fields));
 }
 
 // These three accept either an image entry or its record.

@@ -31,8 +31,8 @@ MetadataRecord broker_record(const Broker& broker, const MetadataVersion& versio
   if (version.register_broker_record >= 2) record.is_migrating_zk_broker = broker.is_migrating_zk_broker;
   record.incarnation_id = broker.incarnation_id;
   record.broker_epoch = broker.epoch;
-  for (const Endpoint& one : broker.endpoints)
-    record.end_points.push_back({one.name, one.host, one.port, one.security_protocol, {}});
+  for (const Endpoint& endpoint : broker.endpoints)
+    record.end_points.push_back({endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol, {}});
   for (const auto& [name, range] : broker.features) record.features.push_back({name, range.min, range.max, {}});
   record.rack = broker.rack;
   record.fenced = broker.fenced;
@@ -47,8 +47,8 @@ MetadataRecord controller_record(const RegisteredController& controller) {
   record.controller_id = controller.id;
   record.incarnation_id = controller.incarnation_id;
   record.zk_migration_ready = controller.zk_migration_ready;
-  for (const Endpoint& one : controller.endpoints)
-    record.end_points.push_back({one.name, one.host, one.port, one.security_protocol, {}});
+  for (const Endpoint& endpoint : controller.endpoints)
+    record.end_points.push_back({endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol, {}});
   for (const auto& [name, range] : controller.features) record.features.push_back({name, range.min, range.max, {}});
   return {std::move(record), 0};
 }

@@ -9,15 +9,15 @@ namespace {
 // Backtracking search: tries both separators at each separator position from `start` onward, and prunes prefixes that
 // no topic has. Most clusters use separators consistently, so this takes only a few lookups, no matter how many topics
 // share a prefix.
-bool find_collision(const MetadataImage& image, std::string_view name, std::string& candidate, size_t decided) {
-  const size_t place = candidate.find_first_of("._", decided);
-  if (place == std::string::npos) return candidate != name && image.topics_by_name.contains(candidate);
+bool find_collision(const MetadataImage& image, std::string_view name, std::string& candidate, size_t start) {
+  const size_t position = candidate.find_first_of("._", start);
+  if (position == std::string::npos) return candidate != name && image.topics_by_name.contains(candidate);
   for (const char separator : {'.', '_'}) {
-    candidate[place] = separator;
-    const std::string_view prefix = std::string_view(candidate).substr(0, place + 1);
+    candidate[position] = separator;
+    const std::string_view prefix = std::string_view(candidate).substr(0, position + 1);
     const auto first = image.topics_by_name.lower_bound(prefix);
     if (first == image.topics_by_name.end() || !first->first.starts_with(prefix)) continue;
-    if (find_collision(image, name, candidate, place + 1)) return true;
+    if (find_collision(image, name, candidate, position + 1)) return true;
   }
   return false;
 }

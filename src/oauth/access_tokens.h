@@ -28,8 +28,8 @@ struct AssertionSettings {
   std::optional<std::string> issuer;
   std::optional<std::string> subject;
   int64_t expires_s = 300;
-  int64_t begins_s = 60;  // subtracted from now, to allow for clock skew
-  bool has_id = false;
+  int64_t not_before_s = 60;  // subtracted from now, to allow for clock skew
+  bool include_jti = false;
 };
 
 struct TokenSettings {
@@ -49,7 +49,7 @@ struct TokenSettings {
   int64_t retry_backoff_max_ms = 10'000;  // as in Kafka, also the total time limit for retries
 };
 // Reads the sasl.oauthbearer.* configs, falling back to the older OAuthBearerLoginModule options.
-[[nodiscard]] result<TokenSettings, std::string> read_token_settings(const Settings::Map& given,
+[[nodiscard]] result<TokenSettings, std::string> read_token_settings(const Settings::Map& configs,
                                                                      const sasl::LoginModule& login);
 
 class AccessTokens {
@@ -61,20 +61,20 @@ class AccessTokens {
   [[nodiscard]] runtime::task<result<std::string, std::string>> token();
 
  private:
-  struct Refusal {
+  struct TokenError {
     std::string reason;
-    bool is_final = false;  // not retriable
+    bool is_fatal = false;  // not retriable
   };
   [[nodiscard]] runtime::task<result<std::string, std::string>> get();
-  [[nodiscard]] runtime::task<result<std::string, Refusal>> ask(const runtime::WebRequest& request);
+  [[nodiscard]] runtime::task<result<std::string, TokenError>> request_token(const runtime::WebRequest& request);
   [[nodiscard]] runtime::task<result<runtime::WebRequest, std::string>> make_request();
   [[nodiscard]] runtime::task<result<std::string, std::string>> make_assertion();
   [[nodiscard]] runtime::task<result<std::string, std::string>> read(std::string_view key, std::string path);
-  void keep(const std::string& token);
+  void cache_token(const std::string& token);
 
   runtime::Environment& environment_;
   const TokenSettings settings_;
-  runtime::Mutex asking_;
+  runtime::Mutex refresh_mutex_;
   std::string token_;
   int64_t fresh_until_ms_ = 0;  // wall-clock time
 };

@@ -11,8 +11,8 @@ namespace moldau::oauth {
 namespace {
 
 using runtime::task;
-using runtime::WebAnswer;
 using runtime::WebRequest;
+using runtime::WebResponse;
 using Token = result<std::string, std::string>;
 
 constexpr int64_t minute_us = 60'000'000;
@@ -32,12 +32,12 @@ struct AccessTokensTest : testing::Test {
   runtime::simulated::World world{7};
   runtime::simulated::Node& node = world.add_node("node");
   std::vector<WebRequest> requests;
-  std::function<result<WebAnswer, std::string>()> answer;
+  std::function<result<WebResponse, std::string>()> respond;
 
   void SetUp() override {
-    node.web = [this](const WebRequest& request) {
+    node.web_handler = [this](const WebRequest& request) {
       requests.push_back(request);
-      return answer();
+      return respond();
     };
   }
   using Body = std::function<task<void>(runtime::Environment&, AccessTokens&)>;
@@ -52,7 +52,7 @@ struct AccessTokensTest : testing::Test {
     co_await body(environment, tokens);
   }
   // Returns a response with a token that expires in ten minutes.
-  static WebAnswer good_answer(const runtime::Environment& environment) {
+  static WebResponse token_response(const runtime::Environment& environment) {
     const auto expires_s = environment.wall_clock_ms() / 1000 + 600;
     return {200, R"({"access_token":" )" + sasl::token_with("{\"exp\":" + std::to_string(expires_s) + "}") + "\"}"};
   }
@@ -61,7 +61,7 @@ struct AccessTokensTest : testing::Test {
 TEST_F(AccessTokensTest, are_requested_with_the_client_secret_and_cached) {
   run(token_settings({{"sasl.oauthbearer.scope", "a b"}}),
       [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
-        answer = [&] { return good_answer(environment); };
+        respond = [&] { return token_response(environment); };
         const Token first = co_await tokens.token();
         EXPECT_TRUE(first) << first.error();
         co_await runtime::sleep_ms(7 * 60'000);
@@ -78,19 +78,19 @@ TEST_F(AccessTokensTest, are_requested_with_the_client_secret_and_cached) {
 
 TEST_F(AccessTokensTest, retry_after_transient_errors_but_not_after_rejection) {
   run(token_settings(), [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
-    answer = [&]() -> result<WebAnswer, std::string> {
+    respond = [&]() -> result<WebResponse, std::string> {
       if (requests.size() == 1) return fail(std::string("Connection refused"));
-      return requests.size() == 2 ? WebAnswer{503, ""} : good_answer(environment);
+      return requests.size() == 2 ? WebResponse{503, ""} : token_response(environment);
     };
     EXPECT_TRUE(co_await tokens.token());
     EXPECT_EQ(requests.size(), 3);
   });
   requests.clear();
-  answer = [] { return WebAnswer{401, R"({"error":"invalid_client"})"}; };
+  respond = [] { return WebResponse{401, R"({"error":"invalid_client"})"}; };
   run(token_settings(), [](runtime::Environment&, AccessTokens& tokens) -> task<void> {
-    const Token refused = co_await tokens.token();
+    const Token rejected = co_await tokens.token();
     EXPECT_EQ(
-        refused.error(),
+        rejected.error(),
         "sasl.oauthbearer.token.endpoint.url: https://id.example/token returned HTTP status 401 (invalid_client)");
   });
   EXPECT_EQ(requests.size(), 1);
@@ -106,7 +106,7 @@ TEST_F(AccessTokensTest, are_requested_with_a_jwt_assertion) {
   int64_t now_ms = 0;
   run(settings, [&](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
     now_ms = environment.wall_clock_ms();
-    answer = [&] { return good_answer(environment); };
+    respond = [&] { return token_response(environment); };
     EXPECT_TRUE(co_await write_file_atomically(environment.files(), "/key", to_bytes(sasl::signing_key)));
     EXPECT_TRUE(co_await write_file_atomically(environment.files(), "/template",
                                                to_bytes(R"({"header":{"kid":"P-256"},"payload":{"role":"x"}})")));

@@ -15,18 +15,19 @@ namespace {
 
 constexpr std::string_view url_key = "sasl.oauthbearer.jwks.endpoint.url";
 constexpr uint64_t max_document_bytes = 1 << 20;
-constexpr int64_t min_read_interval_us = 10'000'000;
+constexpr int64_t min_refresh_interval_us = 10'000'000;
 constexpr int64_t file_refresh_ms = 10'000;  // reading a file is cheap, and edits should take effect quickly
 
-std::string unchecked(std::string_view claim, std::string_view expected, std::string_view permission) {
-  return fmt::format("{}: set the {} that tokens must have, or set {}=true to accept any value", expected, claim,
-                     permission);
+std::string unverified_claim_error(std::string_view claim, std::string_view expected_key,
+                                   std::string_view opt_out_key) {
+  return fmt::format("{}: set the {} that tokens must have, or set {}=true to accept any value", expected_key, claim,
+                     opt_out_key);
 }
 
 }  // namespace
 
-result<ProviderSettings, std::string> read_provider_settings(const Settings::Map& given) {
-  const Settings settings(given);
+result<ProviderSettings, std::string> read_provider_settings(const Settings::Map& configs) {
+  const Settings settings(configs);
   ProviderSettings provider;
   MOLDAU_TRY(provider.url, settings.url(url_key));
   MOLDAU_TRY(provider.refresh_ms, settings.number_or("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3'600'000));
@@ -37,11 +38,12 @@ result<ProviderSettings, std::string> read_provider_settings(const Settings::Map
   sasl::JwtRules& rules = provider.rules;
   rules.expected_issuer = settings.text("sasl.oauthbearer.expected.issuer");
   if (!rules.expected_issuer && !settings.is_true("sasl.oauthbearer.allow.unverified.issuer"))
-    return fail(unchecked("issuer", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"));
+    return fail(unverified_claim_error("issuer", "sasl.oauthbearer.expected.issuer",
+                                       "sasl.oauthbearer.allow.unverified.issuer"));
   rules.expected_audiences = settings.list("sasl.oauthbearer.expected.audience");
   if (rules.expected_audiences.empty() && !settings.is_true("sasl.oauthbearer.allow.unverified.audience"))
-    return fail(
-        unchecked("audience", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.allow.unverified.audience"));
+    return fail(unverified_claim_error("audience", "sasl.oauthbearer.expected.audience",
+                                       "sasl.oauthbearer.allow.unverified.audience"));
   rules.subject_claim = settings.text_or("sasl.oauthbearer.sub.claim.name", "sub");
   rules.scope_claim = settings.text_or("sasl.oauthbearer.scope.claim.name", "scope");
   MOLDAU_TRY(const int64_t clock_skew_s, settings.number_or("sasl.oauthbearer.clock.skew.seconds", 30));
@@ -59,10 +61,10 @@ class ProviderKeys::OnShard final : public sasl::TokenKeys {
         provider_(provider) {}
 
   [[nodiscard]] std::shared_ptr<const sasl::JsonWebKeys> keys() const override { return keys_; }
-  void look_for(std::string_view) override {
+  void on_unknown_key(std::string_view) override {
     // A provider that has stopped may be destroyed before this runs.
-    provider_.home_.post([&provider = provider_, stopping = provider_.stopping_] {
-      if (!*stopping) provider.read_soon();
+    provider_.owner_shard_.post([&provider = provider_, stopping = provider_.stopping_] {
+      if (!*stopping) provider.request_refresh();
     });
   }
   void replace(std::shared_ptr<const sasl::JsonWebKeys> keys) { keys_ = std::move(keys); }
@@ -77,7 +79,7 @@ class ProviderKeys::OnShard final : public sasl::TokenKeys {
 ProviderKeys::ProviderKeys(runtime::Environment& environment, ProviderSettings settings)
     : environment_(environment),
       settings_(std::move(settings)),
-      home_(runtime::Shard::current()),
+      owner_shard_(runtime::Shard::current()),
       on_shards_(environment.shards(), [this](runtime::Shard&) { return std::make_unique<OnShard>(*this); }) {}
 
 ProviderKeys::~ProviderKeys() = default;
@@ -89,7 +91,7 @@ const sasl::OauthbearerAuthority& ProviderKeys::authority() const {
 task<result<void, std::string>> ProviderKeys::start() {
   auto first = co_await read();
   if (!first && path_of_file_url(settings_.url)) co_return first;
-  reader_.spawn(keep_reading());
+  reader_.spawn(refresh_loop());
   co_return result<void, std::string>{};
 }
 
@@ -99,31 +101,32 @@ task<void> ProviderKeys::stop() {
   co_await reader_.join();
 }
 
-void ProviderKeys::read_soon() {
-  is_key_sought_ = true;
+void ProviderKeys::request_refresh() {
+  is_refresh_requested_ = true;
   changed_.notify_all();
 }
 
-int64_t ProviderKeys::next_read_us() const {
+int64_t ProviderKeys::next_refresh_us() const {
   // Longer intervals would overflow the clock.
   const int64_t interval_ms =
       std::min<int64_t>(retry_after_ms_ > 0 ? retry_after_ms_ : settings_.refresh_ms, 1LL << 40);
-  const int64_t regular_us = last_read_us_ + std::max<int64_t>(interval_ms, 1) * 1000;
-  return is_key_sought_ ? std::min(regular_us, last_read_us_ + min_read_interval_us) : regular_us;
+  const int64_t regular_us = last_refresh_us_ + std::max<int64_t>(interval_ms, 1) * 1000;
+  return is_refresh_requested_ ? std::min(regular_us, last_refresh_us_ + min_refresh_interval_us) : regular_us;
 }
 
-task<void> ProviderKeys::keep_reading() {
+task<void> ProviderKeys::refresh_loop() {
   while (true) {
-    while (!*stopping_ && home_.now_us() < next_read_us()) (void)co_await changed_.wait_until(next_read_us());
+    while (!*stopping_ && owner_shard_.now_us() < next_refresh_us())
+      (void)co_await changed_.wait_until(next_refresh_us());
     if (*stopping_) co_return;
     (void)co_await read();
   }
 }
 
 task<result<void, std::string>> ProviderKeys::read() {
-  is_key_sought_ = false;
+  is_refresh_requested_ = false;
   auto document = co_await read_document();
-  last_read_us_ = home_.now_us();
+  last_refresh_us_ = owner_shard_.now_us();
   auto keys = document ? sasl::parse_json_web_keys(*document) : fail(std::move(document).error());
   if (!keys) {
     std::string problem = fmt::format("{}: {} {}", url_key, settings_.url, keys.error());
@@ -142,20 +145,20 @@ task<result<void, std::string>> ProviderKeys::read() {
 
 task<result<std::string, std::string>> ProviderKeys::read_document() {
   if (auto path = path_of_file_url(settings_.url)) {
-    const auto bytes = co_await environment_.files().read_foreign(std::move(*path), max_document_bytes);
+    const auto bytes = co_await environment_.files().read_external(std::move(*path), max_document_bytes);
     if (!bytes) co_return fail(fmt::format("cannot be read: {}", bytes.error().message()));
     co_return std::string(as_text(*bytes));
   }
   auto trusted = co_await load_trust(environment_.files(), settings_.trust);
   if (!trusted) co_return fail(fmt::format("cannot be requested: {}", trusted.error()));
-  auto answer = co_await environment_.fetch({.url = settings_.url,
-                                             .headers = {"Accept: application/json"},
-                                             .trusted_certificates = std::move(*trusted),
-                                             .max_answer_bytes = max_document_bytes,
-                                             .stop = stopping_});
-  if (!answer) co_return fail("did not respond: " + answer.error());
-  if (answer->status != 200) co_return fail(fmt::format("returned HTTP status {}", answer->status));
-  co_return std::move(answer->body);
+  auto response = co_await environment_.fetch({.url = settings_.url,
+                                               .headers = {"Accept: application/json"},
+                                               .trusted_certificates = std::move(*trusted),
+                                               .max_response_bytes = max_document_bytes,
+                                               .stop = stopping_});
+  if (!response) co_return fail("did not respond: " + response.error());
+  if (response->status != 200) co_return fail(fmt::format("returned HTTP status {}", response->status));
+  co_return std::move(response->body);
 }
 
 }  // namespace moldau::oauth

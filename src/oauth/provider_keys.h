@@ -29,7 +29,7 @@ struct ProviderSettings {
   sasl::JwtRules rules;
 };
 // Like Kafka 4.4, requires an expected audience and issuer unless the configuration explicitly opts out.
-[[nodiscard]] result<ProviderSettings, std::string> read_provider_settings(const Settings::Map& given);
+[[nodiscard]] result<ProviderSettings, std::string> read_provider_settings(const Settings::Map& configs);
 
 class ProviderKeys {
  public:
@@ -50,20 +50,20 @@ class ProviderKeys {
 
   [[nodiscard]] runtime::task<result<void, std::string>> read();
   [[nodiscard]] runtime::task<result<std::string, std::string>> read_document();
-  [[nodiscard]] runtime::task<void> keep_reading();
-  [[nodiscard]] int64_t next_read_us() const;
-  void read_soon();
+  [[nodiscard]] runtime::task<void> refresh_loop();
+  [[nodiscard]] int64_t next_refresh_us() const;
+  void request_refresh();
 
   runtime::Environment& environment_;
   const ProviderSettings settings_;
-  runtime::Shard& home_;
+  runtime::Shard& owner_shard_;
   runtime::PerShard<OnShard> on_shards_;
   std::shared_ptr<std::atomic<bool>> stopping_ = std::make_shared<std::atomic<bool>>(false);
   runtime::Signal changed_;
   runtime::Scope reader_;
-  int64_t last_read_us_ = 0;
+  int64_t last_refresh_us_ = 0;
   int64_t retry_after_ms_ = 0;  // 0: the last refresh succeeded
-  bool is_key_sought_ = false;
+  bool is_refresh_requested_ = false;
 };
 
 }  // namespace moldau::oauth

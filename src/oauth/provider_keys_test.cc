@@ -12,8 +12,8 @@ namespace moldau::oauth {
 namespace {
 
 using runtime::task;
-using runtime::WebAnswer;
 using runtime::WebRequest;
+using runtime::WebResponse;
 
 constexpr int64_t second_us = 1'000'000;
 constexpr int64_t hour_us = 3600 * second_us;
@@ -36,11 +36,11 @@ struct ProviderKeysTest : testing::Test {
   runtime::Signal ended;
 
   void SetUp() override {
-    node.web = [this](const WebRequest& request) -> result<WebAnswer, std::string> {
+    node.web_handler = [this](const WebRequest& request) -> result<WebResponse, std::string> {
       EXPECT_EQ(request.url, "https://id.example/keys");
       ++requests;
       if (!is_up) return fail(std::string("Connection refused"));
-      return WebAnswer{.status = 200, .body = key_set};
+      return WebResponse{.status = 200, .body = key_set};
     };
   }
   void start(Settings::Map settings = provider_settings()) {
@@ -58,10 +58,10 @@ struct ProviderKeysTest : testing::Test {
     co_await provider.stop();
   }
   // Runs `action` on the node's second shard.
-  void on_shard(std::function<void(sasl::TokenKeys&)> ask) {
+  void on_shard(std::function<void(sasl::TokenKeys&)> action) {
     bool is_done = false;
     node.environment()->shards()[1]->post([&] {
-      ask(keys->authority().keys);
+      action(keys->authority().keys);
       is_done = true;
     });
     ASSERT_TRUE(world.run_until([&] { return is_done; }, second_us));
@@ -116,7 +116,7 @@ TEST_F(ProviderKeysTest, unknown_key_id_triggers_a_rate_limited_refresh) {
   start();
   world.run_for(60 * second_us);
   for (int i = 0; i < 100; ++i) {
-    on_shard([&](sasl::TokenKeys& shard) { shard.look_for("unknown"); });
+    on_shard([&](sasl::TokenKeys& shard) { shard.on_unknown_key("unknown"); });
     world.run_for(second_us / 10);
   }
   EXPECT_GE(requests, 2);

@@ -18,19 +18,19 @@ namespace moldau::oauth {
 class Settings {
  public:
   using Map = std::map<std::string, std::string, std::less<>>;
-  explicit Settings(const Map& given) : given_(given) {}
+  explicit Settings(const Map& raw) : configs_(raw) {}
 
   // Returns the trimmed value; null if it is missing or empty.
   [[nodiscard]] std::optional<std::string> text(std::string_view key) const;
-  [[nodiscard]] std::string text_or(std::string_view key, std::string_view otherwise) const;
+  [[nodiscard]] std::string text_or(std::string_view key, std::string_view default_value) const;
   [[nodiscard]] std::vector<std::string> list(std::string_view key) const;
   [[nodiscard]] bool is_true(std::string_view key) const;
-  [[nodiscard]] result<int64_t, std::string> number_or(std::string_view key, int64_t otherwise) const;
+  [[nodiscard]] result<int64_t, std::string> number_or(std::string_view key, int64_t default_value) const;
   // Returns a required http:, https: or file: URL.
   [[nodiscard]] result<std::string, std::string> url(std::string_view key) const;
 
  private:
-  const Map& given_;
+  const Map& configs_;
 };
 
 // The path in a file: URL; null for any other URL.

@@ -19,7 +19,7 @@ Trust read_trust(const sasl::LoginModule& login) {
 
 static std::string pem_of(const tls::Certificates& certificates) {
   const tls::BioPtr text(BIO_new(BIO_s_mem()));
-  for (const tls::CertificatePtr& each : certificates) PEM_write_bio_X509(text.get(), each.get());
+  for (const tls::CertificatePtr& certificate : certificates) PEM_write_bio_X509(text.get(), certificate.get());
   char* data = nullptr;
   const long size = BIO_get_mem_data(text.get(), &data);
   return {data, static_cast<size_t>(size)};
@@ -32,7 +32,7 @@ task<Pem> load_trust(runtime::FileSystem& files, Trust trust) {
   if (!trust.certificates.empty()) {
     trusted = tls::read_pem_trust(trust.certificates);
   } else if (!trust.location.empty()) {
-    const auto bytes = co_await files.read_foreign(trust.location, 16 << 20);
+    const auto bytes = co_await files.read_external(trust.location, 16 << 20);
     if (!bytes) co_return fail(fmt::format("{}: {}", option, bytes.error().message()));
     trusted = tls::read_trust_store(*bytes, trust.password);
   } else {

@@ -29,7 +29,7 @@ result<std::string, std::string> load(const std::string& store, const std::strin
 }
 
 TEST(Trust, comes_from_a_store_or_from_the_system) {
-  const auto authority = tls::make_certificate({.name = {{"CN", "ca"}}, .is_authority = true});
+  const auto authority = tls::make_certificate({.name = {{"CN", "ca"}}, .is_ca = true});
   const std::string pem = authority.certificate_pem();
   EXPECT_EQ(load("", "unrelated=x"), "");
   EXPECT_EQ(load(pem, R"(ssl.truststore.location="/store")"), pem);

@@ -17,7 +17,7 @@ struct BatchError {
     too_large,        // decompressed size exceeds the caller's limit
   };
   Reason reason = Reason::malformed;
-  std::string what;  // human-readable, without a trailing period
+  std::string message;  // human-readable, without a trailing period
 };
 
 }  // namespace moldau::protocol

@@ -27,15 +27,15 @@ BatchRejection rejection(const BatchError& error) {
     case BatchError::Reason::too_short:
     case BatchError::Reason::unknown_magic:
     case BatchError::Reason::wrong_crc:
-      return rejection(ErrorCode::corrupt_message, error.what);
+      return rejection(ErrorCode::corrupt_message, error.message);
     case BatchError::Reason::too_large:
-      return rejection(ErrorCode::message_too_large, error.what);
+      return rejection(ErrorCode::message_too_large, error.message);
     default:
-      return rejection(ErrorCode::invalid_record, error.what);
+      return rejection(ErrorCode::invalid_record, error.message);
   }
 }
 
-result<void, BatchRejection> check_what_a_client_states(const RecordBatchHeader& header) {
+result<void, BatchRejection> check_client_batch_header(const RecordBatchHeader& header) {
   const auto invalid = [](std::string message) {
     return fail(rejection(ErrorCode::invalid_record, std::move(message)));
   };
@@ -60,14 +60,14 @@ result<void, BatchRejection> check_size(size_t size, const ValidationSettings& s
                                     settings.max_message_bytes)));
 }
 
-BatchRejection records_rejected(RecordFindings findings) {
+BatchRejection records_rejected(RecordCheckSummary summary) {
   BatchRejection rejected;
-  rejected.code = findings.has_timestamp_error ? ErrorCode::invalid_timestamp : ErrorCode::invalid_record;
-  rejected.message = findings.has_timestamp_error
+  rejected.code = summary.has_timestamp_error ? ErrorCode::invalid_timestamp : ErrorCode::invalid_record;
+  rejected.message = summary.has_timestamp_error
                          ? std::string("One or more records have been rejected due to invalid timestamp")
-                         : fmt::format("{} records were rejected; first error: {}", findings.error_count,
-                                       findings.errors.front().message);
-  rejected.record_errors = std::move(findings.errors);
+                         : fmt::format("{} records were rejected; first error: {}", summary.error_count,
+                                       summary.errors.front().message);
+  rejected.record_errors = std::move(summary.errors);
   return rejected;
 }
 
@@ -81,7 +81,7 @@ struct Append {
 // How to process the records, according to the header.
 struct Plan {
   Codec codec = Codec::none;
-  Codec wanted = Codec::none;
+  Codec target_codec = Codec::none;
   bool is_rewritten = false;
 };
 
@@ -98,22 +98,22 @@ result<Plan, BatchRejection> check_header(ByteView batch, const Append& append, 
     return invalid(
         fmt::format("the batch has base offset {}, but a produced batch must have base offset 0", header.base_offset));
   MOLDAU_CHECK(check_size(batch.size(), settings));
-  if (!is_batch_crc_right(batch) && !MOLDAU_MUTANT("crc-unchecked"))
+  if (!is_batch_crc_valid(batch) && !MOLDAU_MUTANT("crc-unchecked"))
     return fail(rejection(
         ErrorCode::corrupt_message,
         fmt::format("CRC mismatch: the batch has stored CRC {:#x}, computed CRC {:#x}", header.crc, batch_crc(batch))));
   const auto codec = header.codec();
   if (!codec) return invalid(fmt::format("the batch has unknown compression codec {}", header.attributes & codec_mask));
-  if (append.origin == AppendOrigin::client) MOLDAU_CHECK(check_what_a_client_states(header));
+  if (append.origin == AppendOrigin::client) MOLDAU_CHECK(check_client_batch_header(header));
 
-  Plan plan{.codec = *codec, .wanted = settings.codec.value_or(*codec)};
-  plan.is_rewritten = plan.wanted != *codec && !(*codec == Codec::none && header.is_control());
+  Plan plan{.codec = *codec, .target_codec = settings.codec.value_or(*codec)};
+  plan.is_rewritten = plan.target_codec != *codec && !(*codec == Codec::none && header.is_control());
   return plan;
 }
 
 // Sets the offset, leader epoch and timestamps of the batch in place.
-ValidatedBatch patched(MutableByteView batch, const Append& append, const ValidationSettings& settings,
-                       int64_t max_timestamp_ms) {
+ValidatedBatch patch_in_place(MutableByteView batch, const Append& append, const ValidationSettings& settings,
+                              int64_t max_timestamp_ms) {
   patch_base_offset(batch, append.first_offset);
   patch_leader_epoch(batch, append.epoch);
   if (settings.timestamp_type == TimestampType::log_append_time)
@@ -125,7 +125,7 @@ ValidatedBatch patched(MutableByteView batch, const Append& append, const Valida
 
 BatchBuilder builder_for(ByteView batch, const Plan& plan, const Append& append, const ValidationSettings& settings) {
   const RecordBatchHeader header = read_batch_header(batch);
-  return BatchBuilder({.codec = plan.wanted,
+  return BatchBuilder({.codec = plan.target_codec,
                        .level = settings.codec_level,
                        .base_offset = append.first_offset,
                        .leader_epoch = append.epoch,
@@ -146,37 +146,37 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
   std::optional<BatchBuilder> builder;
   const RecordBatchHeader header = read_batch_header(batch);
   // Recompression and compaction hold all decompressed records in memory, and a small batch can expand enormously.
-  const bool is_held = (plan.is_rewritten || settings.is_compacted) && !MOLDAU_MUTANT("held-batch-unbounded");
-  if (is_held)
+  const bool is_buffered = (plan.is_rewritten || settings.is_compacted) && !MOLDAU_MUTANT("held-batch-unbounded");
+  if (is_buffered)
     decompressed_bound_bytes =
         std::min(decompressed_bound_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));
   // Uncompressed records beyond max.message.bytes will be rejected anyway, so do not copy more.
-  const size_t copied_max_bytes =
-      plan.wanted == Codec::none ? static_cast<size_t>(std::max(settings.max_message_bytes, 0)) : SIZE_MAX;
+  const size_t max_copied_bytes =
+      plan.target_codec == Codec::none ? static_cast<size_t>(std::max(settings.max_message_bytes, 0)) : SIZE_MAX;
   if (plan.is_rewritten) builder.emplace(builder_for(batch, plan, append, settings));
-  auto findings = builder ? check_and_copy_records(batch, settings, append.clock_ms, decompressed_bound_bytes,
-                                                   copied_max_bytes, *builder)
-                          : check_records(batch, plan.codec, settings, append.clock_ms, decompressed_bound_bytes);
-  if (!findings) {
-    if (findings.error().reason != BatchError::Reason::too_large) return fail(rejection(findings.error()));
+  auto summary = builder ? check_and_copy_records(batch, settings, append.clock_ms, decompressed_bound_bytes,
+                                                  max_copied_bytes, *builder)
+                         : check_records(batch, plan.codec, settings, append.clock_ms, decompressed_bound_bytes);
+  if (!summary) {
+    if (summary.error().reason != BatchError::Reason::too_large) return fail(rejection(summary.error()));
     if (is_within_bound != nullptr) *is_within_bound = false;
     return fail(rejection(ErrorCode::message_too_large,
                           fmt::format("{}: this broker has {} bytes of memory to decompress, recompress "
                                       "(compression.type) or compact one batch. Send smaller batches",
-                                      findings.error().what, settings.batch_memory_bytes)));
+                                      summary.error().message, settings.batch_memory_bytes)));
   }
-  if (findings->error_count > 0) return fail(records_rejected(std::move(*findings)));
+  if (summary->error_count > 0) return fail(records_rejected(std::move(*summary)));
 
   if (builder) {
-    if (plan.wanted == Codec::none) MOLDAU_CHECK(check_size(builder->uncompressed_size_bytes(), settings));
+    if (plan.target_codec == Codec::none) MOLDAU_CHECK(check_size(builder->uncompressed_size_bytes(), settings));
     Bytes rewritten = builder->finish();
     MOLDAU_CHECK(check_size(rewritten.size(), settings));
     return ValidatedBatch{.header = read_batch_header(rewritten), .rewritten = std::move(rewritten)};
   }
-  if (plan.codec != Codec::none && !findings->has_offsets_in_order)
+  if (plan.codec != Codec::none && !summary->has_consecutive_offsets)
     return fail(
         rejection(ErrorCode::invalid_record, "the offset deltas in the compressed batch are not consecutive from 0"));
-  return patched(batch, append, settings, findings->max_timestamp_ms);
+  return patch_in_place(batch, append, settings, summary->max_timestamp_ms);
 }
 
 }  // namespace

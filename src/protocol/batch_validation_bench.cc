@@ -32,9 +32,9 @@ void check(benchmark::State& state, Codec from, std::optional<Codec> to) {
   ValidationSettings settings;
   settings.max_message_bytes = INT32_MAX;
   settings.codec = to;
-  for (auto turn : state) {
-    Bytes taken = batch;
-    auto validated = validate_batch(taken, AppendOrigin::client, settings, Offset(0), LeaderEpoch(1), clock_ms);
+  for (auto iteration : state) {
+    Bytes copy = batch;
+    auto validated = validate_batch(copy, AppendOrigin::client, settings, Offset(0), LeaderEpoch(1), clock_ms);
     benchmark::DoNotOptimize(validated);
   }
   state.counters["batch_bytes"] = static_cast<double>(batch.size());

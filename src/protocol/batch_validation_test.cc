@@ -33,27 +33,27 @@ TEST(BatchValidation, sets_offset_epoch_and_timestamp) {
   EXPECT_EQ(validated->header.last_offset(), Offset(502));
   EXPECT_EQ(validated->header.leader_epoch, epoch);
   EXPECT_EQ(validated->header.max_timestamp_ms, clock_ms - 8);
-  EXPECT_TRUE(is_batch_crc_right(batch));
+  EXPECT_TRUE(is_batch_crc_valid(batch));
   EXPECT_EQ(read_batch_header(batch).base_offset, Offset(500));
 }
 
 TEST(BatchValidation, size_error_reports_the_limit) {
   Bytes batch = batch_of(3);
-  const auto refused = check(batch, {.max_message_bytes = static_cast<int32_t>(batch.size()) - 1});
-  ASSERT_FALSE(refused.has_value());
-  EXPECT_EQ(refused.error().code, ErrorCode::message_too_large);
-  EXPECT_THAT(refused.error().message, HasSubstr("max.message.bytes = " + std::to_string(batch.size() - 1)));
+  const auto rejected = check(batch, {.max_message_bytes = static_cast<int32_t>(batch.size()) - 1});
+  ASSERT_FALSE(rejected.has_value());
+  EXPECT_EQ(rejected.error().code, ErrorCode::message_too_large);
+  EXPECT_THAT(rejected.error().message, HasSubstr("max.message.bytes = " + std::to_string(batch.size() - 1)));
   EXPECT_TRUE(check(batch, {.max_message_bytes = static_cast<int32_t>(batch.size())}).has_value());
 }
 
 TEST(BatchValidation, limits_record_size_in_compressed_batch) {
   for (const Codec codec : {Codec::none, Codec::gzip, Codec::zstd}) {
-    for (const std::optional<Codec> wanted : {std::optional<Codec>(), std::optional(Codec::lz4)}) {
+    for (const std::optional<Codec> target_codec : {std::optional<Codec>(), std::optional(Codec::lz4)}) {
       BatchBuilder builder({.codec = codec});
       builder.append(0, std::nullopt, Bytes(1000), {});
       const Bytes original = builder.finish();
       constexpr int32_t record_bytes = 1007;  // attributes, deltas, and the lengths of key, value and headers
-      ValidationSettings settings{.max_decompressed_message_bytes = record_bytes, .codec = wanted};
+      ValidationSettings settings{.max_decompressed_message_bytes = record_bytes, .codec = target_codec};
       Bytes batch = original;
       EXPECT_TRUE(check(batch, settings)) << codec_name(codec);
       settings.max_decompressed_message_bytes = record_bytes - 1;
@@ -71,7 +71,7 @@ TEST(BatchValidation, log_append_time_uses_the_clock) {
     ASSERT_TRUE(check(batch, {.timestamp_type = TimestampType::log_append_time}).has_value());
     RecordIterator records(batch);
     EXPECT_EQ((*records.next())->timestamp_ms, clock_ms);
-    EXPECT_TRUE(is_batch_crc_right(batch));
+    EXPECT_TRUE(is_batch_crc_valid(batch));
   }
 }
 
@@ -82,26 +82,26 @@ TEST(BatchValidation, compacted_topic_rejects_records_without_a_key) {
     builder.append(clock_ms, std::nullopt, as_bytes("value"));
     builder.append(clock_ms, as_bytes(""), std::nullopt);
     Bytes batch = builder.finish();
-    const auto refused = check(batch, {.is_compacted = true});
-    ASSERT_FALSE(refused.has_value());
-    EXPECT_EQ(refused.error().code, ErrorCode::invalid_record);
-    ASSERT_EQ(refused.error().record_errors.size(), 1U);
-    EXPECT_EQ(refused.error().record_errors[0].batch_index, 1);
+    const auto rejected = check(batch, {.is_compacted = true});
+    ASSERT_FALSE(rejected.has_value());
+    EXPECT_EQ(rejected.error().code, ErrorCode::invalid_record);
+    ASSERT_EQ(rejected.error().record_errors.size(), 1U);
+    EXPECT_EQ(rejected.error().record_errors[0].batch_index, 1);
   }
 }
 
 TEST(BatchValidation, timestamps_must_be_within_the_topics_bounds) {
   const ValidationSettings settings{.timestamp_before_max_ms = 1000, .timestamp_after_max_ms = 100};
-  for (const auto& [timestamp_ms, is_taken] : {std::pair{clock_ms - 1000, true},
-                                               {clock_ms - 1001, false},
-                                               {clock_ms + 100, true},
-                                               {clock_ms + 101, false},
-                                               {no_timestamp_ms, true}}) {
+  for (const auto& [timestamp_ms, is_accepted] : {std::pair{clock_ms - 1000, true},
+                                                  {clock_ms - 1001, false},
+                                                  {clock_ms + 100, true},
+                                                  {clock_ms + 101, false},
+                                                  {no_timestamp_ms, true}}) {
     BatchBuilder builder({});
     builder.append(timestamp_ms, std::nullopt, std::nullopt);
     Bytes batch = builder.finish();
     const auto checked = check(batch, settings);
-    EXPECT_EQ(checked.has_value(), is_taken) << timestamp_ms - clock_ms;
+    EXPECT_EQ(checked.has_value(), is_accepted) << timestamp_ms - clock_ms;
     if (checked) continue;
     EXPECT_EQ(checked.error().code, ErrorCode::invalid_timestamp);
     EXPECT_THAT(checked.error().record_errors.at(0).message, HasSubstr("message.timestamp.before.max.ms = 1000"));
@@ -128,7 +128,7 @@ TEST(BatchValidation, converts_the_batch_to_the_topics_codec) {
       EXPECT_EQ(header.producer_id, ProducerId(8));
       EXPECT_EQ(header.last_sequence(), 79);
       EXPECT_TRUE(header.is_transactional());
-      EXPECT_TRUE(is_batch_crc_right(written));
+      EXPECT_TRUE(is_batch_crc_valid(written));
     }
 }
 
@@ -137,9 +137,9 @@ TEST(BatchValidation, a_converted_batch_must_not_exceed_the_limit) {
   const Bytes value(100'000, std::byte{'v'});
   builder.append(clock_ms, std::nullopt, value);
   Bytes batch = builder.finish();
-  const auto refused = check(batch, {.max_message_bytes = 10'000, .codec = Codec::none});
-  ASSERT_FALSE(refused.has_value());
-  EXPECT_EQ(refused.error().code, ErrorCode::message_too_large);
+  const auto rejected = check(batch, {.max_message_bytes = 10'000, .codec = Codec::none});
+  ASSERT_FALSE(rejected.has_value());
+  EXPECT_EQ(rejected.error().code, ErrorCode::message_too_large);
 }
 
 // One megabyte can decompress to a gigabyte. Recompression needs all of it in memory, so there is a limit.
@@ -170,9 +170,9 @@ TEST(BatchValidation, control_batches_are_coordinator_only_and_stay_uncompressed
   builder.append(clock_ms, as_bytes(std::string_view("\0\0\0\1", 4)), as_bytes(std::string_view("\0\0\0\0\0\0", 6)));
   Bytes batch = builder.finish();
   EXPECT_EQ(check(batch, {}).error().code, ErrorCode::invalid_record);
-  const auto taken = check(batch, {.codec = Codec::gzip}, AppendOrigin::coordinator);
-  ASSERT_TRUE(taken.has_value());
-  EXPECT_FALSE(taken->rewritten.has_value());
+  const auto validated = check(batch, {.codec = Codec::gzip}, AppendOrigin::coordinator);
+  ASSERT_TRUE(validated.has_value());
+  EXPECT_FALSE(validated->rewritten.has_value());
 }
 
 TEST(BatchValidation, produce_accepts_exactly_one_v2_batch) {
@@ -192,9 +192,9 @@ TEST(BatchValidation, lists_a_limited_number_of_record_errors) {
   BatchBuilder builder({});
   for (int i = 0; i < 5000; ++i) builder.append(clock_ms, std::nullopt, std::nullopt);
   Bytes batch = builder.finish();
-  const auto refused = check(batch, {.is_compacted = true});
-  EXPECT_EQ(refused.error().record_errors.size(), 1000U);
-  EXPECT_THAT(refused.error().message, HasSubstr("5000"));
+  const auto rejected = check(batch, {.is_compacted = true});
+  EXPECT_EQ(rejected.error().record_errors.size(), 1000U);
+  EXPECT_THAT(rejected.error().message, HasSubstr("5000"));
 }
 
 TEST(BatchValidation, compacted_topic_rejects_batch_too_large_to_compact) {

@@ -24,7 +24,7 @@ struct Inflater {
   ~Inflater() { inflateEnd(&stream); }
   Inflater(const Inflater&) = delete;
   Inflater& operator=(const Inflater&) = delete;
-  static bool is_worth_keeping() { return true; }  // it never exceeds 40 KiB
+  static bool should_retain() { return true; }  // it never exceeds 40 KiB
 
   z_stream stream{};
 };
@@ -35,7 +35,7 @@ class Deflater {
   ~Deflater() { deflateEnd(&stream_); }
   Deflater(const Deflater&) = delete;
   Deflater& operator=(const Deflater&) = delete;
-  static bool is_worth_keeping() { return true; }  // about 260 KiB at every level
+  static bool should_retain() { return true; }  // about 260 KiB at every level
 
   z_stream& begin(int level) {
     if (level_ == level) {
@@ -60,26 +60,26 @@ class Gzip : public Decompressor {
   result<size_t, CompressionError> read(MutableByteView to) override {
     stream_.next_out = reinterpret_cast<Bytef*>(to.data());
     stream_.avail_out = static_cast<uInt>(std::min<size_t>(to.size(), std::numeric_limits<uInt>::max()));
-    const uInt room = stream_.avail_out;
-    while (stream_.avail_out == room && !is_finished_) {
+    const uInt capacity = stream_.avail_out;
+    while (stream_.avail_out == capacity && !is_finished_) {
       if (error_ != nullptr) return fail(CompressionError{error_});
       step();
     }
-    return room - stream_.avail_out;
+    return capacity - stream_.avail_out;
   }
 
  private:
   void step() {
     stream_.next_in = reinterpret_cast<Bytef*>(const_cast<std::byte*>(rest_.data()));
     stream_.avail_in = static_cast<uInt>(std::min<size_t>(rest_.size(), std::numeric_limits<uInt>::max()));
-    const uInt had = stream_.avail_in;
-    const int outcome = inflate(&stream_, Z_NO_FLUSH);
-    rest_ = rest_.subspan(had - stream_.avail_in);
-    if (outcome == Z_STREAM_END) {
+    const uInt input_bytes = stream_.avail_in;
+    const int status = inflate(&stream_, Z_NO_FLUSH);
+    rest_ = rest_.subspan(input_bytes - stream_.avail_in);
+    if (status == Z_STREAM_END) {
       is_finished_ = !begins_member(rest_);
       if (!is_finished_) inflateReset(&stream_);
-    } else if (outcome != Z_OK) {
-      error_ = outcome == Z_BUF_ERROR ? "the gzip stream is truncated" : "invalid gzip stream";
+    } else if (status != Z_OK) {
+      error_ = status == Z_BUF_ERROR ? "the gzip stream is truncated" : "invalid gzip stream";
     }
   }
 

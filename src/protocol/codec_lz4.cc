@@ -15,8 +15,8 @@ namespace moldau::protocol {
 namespace {
 
 constexpr uint32_t frame_magic = 0x184d2204;
-constexpr size_t smallest_header_bytes = 7;
-constexpr size_t flags_at = 4;
+constexpr size_t min_lz4_header_bytes = 7;
+constexpr size_t lz4_flags_offset = 4;
 constexpr std::byte dictionary_flag{0x01};
 constexpr std::byte content_checksum_flag{0x04};
 constexpr std::byte content_size_flag{0x08};
@@ -32,12 +32,12 @@ uint32_t load_little_endian(ByteView bytes) {
   return value;
 }
 
-bool has_flag(ByteView frame, std::byte flag) { return (frame[flags_at] & flag) != std::byte{0}; }
+bool has_flag(ByteView frame, std::byte flag) { return (frame[lz4_flags_offset] & flag) != std::byte{0}; }
 
-size_t header_bytes(ByteView frame) { return smallest_header_bytes + (has_flag(frame, content_size_flag) ? 8 : 0); }
+size_t header_bytes(ByteView frame) { return min_lz4_header_bytes + (has_flag(frame, content_size_flag) ? 8 : 0); }
 
-const char* refuse_header(ByteView frame) {
-  if (frame.size() < smallest_header_bytes) return "the lz4 frame is truncated";
+const char* lz4_header_error(ByteView frame) {
+  if (frame.size() < min_lz4_header_bytes) return "the lz4 frame is truncated";
   if (load_little_endian(frame) != frame_magic) return "invalid lz4 frame magic";
   if (has_flag(frame, dictionary_flag)) return "the lz4 frame requires a dictionary";
   if (!has_flag(frame, independent_blocks_flag)) return "the lz4 frame has linked blocks";
@@ -47,11 +47,12 @@ const char* refuse_header(ByteView frame) {
 
 // Returns null if the version, a reserved bit, the block size code or the header checksum is invalid.
 std::optional<size_t> declared_block_bytes(ByteView frame) {
-  const size_t checksum_at = header_bytes(frame) - 1;
-  const auto checksum = static_cast<std::byte>(XXH32(&frame[flags_at], checksum_at - flags_at, 0) >> 8);
-  const auto flags = std::to_integer<int>(frame[flags_at]);
-  const auto descriptor = std::to_integer<int>(frame[flags_at + 1]);
-  if ((flags & 0xc2) != 0x40 || (descriptor & 0xcf) != 0x40 || frame[checksum_at] != checksum) return std::nullopt;
+  const size_t checksum_offset = header_bytes(frame) - 1;
+  const auto checksum =
+      static_cast<std::byte>(XXH32(&frame[lz4_flags_offset], checksum_offset - lz4_flags_offset, 0) >> 8);
+  const auto flags = std::to_integer<int>(frame[lz4_flags_offset]);
+  const auto descriptor = std::to_integer<int>(frame[lz4_flags_offset + 1]);
+  if ((flags & 0xc2) != 0x40 || (descriptor & 0xcf) != 0x40 || frame[checksum_offset] != checksum) return std::nullopt;
   return size_t{64 * 1024} << (2 * ((descriptor >> 4) - LZ4F_max64KB));
 }
 
@@ -73,10 +74,10 @@ class Lz4 : public Decompressor {
 
   // This function and the next two return an error message, or null on success.
   const char* read_header() {
-    if (const char* error = refuse_header(frame_)) return error;
+    if (const char* error = lz4_header_error(frame_)) return error;
     const auto declared = declared_block_bytes(frame_);
     if (!declared) return malformed;
-    block_max_bytes_ = *declared;
+    max_block_bytes_ = *declared;
     rest_ = frame_.subspan(header_bytes(frame_));
     return nullptr;
   }
@@ -85,7 +86,7 @@ class Lz4 : public Decompressor {
     if (rest_.size() < sizeof(uint32_t)) return truncated;
     const uint32_t word = load_little_endian(rest_);
     const size_t size = word & ~stored_block_bit;
-    if (size > block_max_bytes_) return malformed;
+    if (size > max_block_bytes_) return malformed;
     const bool has_checksum = has_flag(frame_, size == 0 ? content_checksum_flag : block_checksum_flag);
     const size_t framed_size = size + sizeof word * (has_checksum ? 2 : 1);
     if (rest_.size() < framed_size) return truncated;
@@ -95,31 +96,32 @@ class Lz4 : public Decompressor {
     if (has_checksum && load_little_endian(rest_.subspan(sizeof word + size)) != XXH32(block.data(), size, 0))
       return malformed;
     rest_ = rest_.subspan(framed_size);
-    if ((word & stored_block_bit) == 0) return expand(block, to);
+    if ((word & stored_block_bit) == 0) return decompress_block(block, to);
     block_ = block;
     return nullptr;
   }
 
   // A block does not store its decompressed size. The ratio is at most 255, and usually far lower.
-  const char* expand(ByteView block, MutableByteView to) {
-    const size_t max_bytes = std::min(block_max_bytes_, 255 * block.size());
-    const bool may_fit_recycled = max_bytes > recycled_max_bytes && block.size() < recycled_max_bytes / 2;
-    if (may_fit_recycled && expand_into(block, buffer_->resize(recycled_max_bytes))) return nullptr;
-    return expand_into(block, max_bytes <= to.size() ? to.first(max_bytes) : buffer_->resize(max_bytes)) ? nullptr
-                                                                                                         : malformed;
+  const char* decompress_block(ByteView block, MutableByteView to) {
+    const size_t max_bytes = std::min(max_block_bytes_, 255 * block.size());
+    const bool may_fit_recycled = max_bytes > max_recycled_bytes && block.size() < max_recycled_bytes / 2;
+    if (may_fit_recycled && decompress_into(block, buffer_->resize(max_recycled_bytes))) return nullptr;
+    return decompress_into(block, max_bytes <= to.size() ? to.first(max_bytes) : buffer_->resize(max_bytes))
+               ? nullptr
+               : malformed;
   }
 
-  bool expand_into(ByteView block, MutableByteView room) {
+  bool decompress_into(ByteView block, MutableByteView out) {
     const int size =
-        LZ4_decompress_safe(reinterpret_cast<const char*>(block.data()), reinterpret_cast<char*>(room.data()),
-                            static_cast<int>(block.size()), static_cast<int>(room.size()));
-    if (size >= 0) block_ = room.first(static_cast<size_t>(size));
+        LZ4_decompress_safe(reinterpret_cast<const char*>(block.data()), reinterpret_cast<char*>(out.data()),
+                            static_cast<int>(block.size()), static_cast<int>(out.size()));
+    if (size >= 0) block_ = out.first(static_cast<size_t>(size));
     return size >= 0;
   }
 
   ByteView frame_;
   ByteView rest_;
-  size_t block_max_bytes_ = 0;
+  size_t max_block_bytes_ = 0;
   BlockBuffer buffer_;
   ByteView block_;  // decompressed bytes not yet returned
   bool is_finished_ = false;
@@ -130,8 +132,8 @@ class Lz4 : public Decompressor {
 
 std::unique_ptr<Decompressor> open_lz4(ByteView compressed) { return std::make_unique<Lz4>(compressed); }
 
-Bytes with_right_lz4_header(ByteView frame) {
-  if (refuse_header(frame) != nullptr) return to_bytes(frame);
+Bytes fix_lz4_header_checksum(ByteView frame) {
+  if (lz4_header_error(frame) != nullptr) return to_bytes(frame);
   LZ4F_preferences_t preferences{};
   preferences.frameInfo.blockSizeID = static_cast<LZ4F_blockSizeID_t>(std::to_integer<int>(frame[5]) >> 4 & 7);
   preferences.frameInfo.blockMode = LZ4F_blockIndependent;
@@ -153,8 +155,9 @@ Bytes compress_lz4(ByteView bytes, std::optional<int> level) {
   LZ4F_preferences_t preferences{};
   preferences.frameInfo.blockSizeID = LZ4F_max64KB;
   preferences.frameInfo.blockMode = LZ4F_blockIndependent;
-  const int wanted = level.value_or(default_level);
-  preferences.compressionLevel = wanted == default_level ? 0 : std::clamp(wanted, 1, LZ4F_compressionLevel_max());
+  const int effective_level = level.value_or(default_level);
+  preferences.compressionLevel =
+      effective_level == default_level ? 0 : std::clamp(effective_level, 1, LZ4F_compressionLevel_max());
   Bytes out(LZ4F_compressFrameBound(bytes.size(), &preferences));
   const size_t size = LZ4F_compressFrame(out.data(), out.size(), bytes.data(), bytes.size(), &preferences);
   MOLDAU_ASSERT(!LZ4F_isError(size));

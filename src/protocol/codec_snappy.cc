@@ -13,10 +13,10 @@ namespace {
 
 constexpr std::array<unsigned char, 8> magic = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
 constexpr size_t stream_header_bytes = 16;
-constexpr int32_t chunk_max_bytes = 512 << 20;
+constexpr int32_t max_chunk_bytes = 512 << 20;
 constexpr size_t block_bytes = 32 * 1024;  // uncompressed data per chunk that we write
 // An upper bound for Snappy's compression ratio: no element of n bytes expands to more than this many times n.
-constexpr size_t ratio_max = 22;
+constexpr size_t max_snappy_ratio = 22;
 
 bool begins_stream(ByteView bytes) {
   return bytes.size() >= stream_header_bytes && std::memcmp(bytes.data(), magic.data(), magic.size()) == 0;
@@ -28,8 +28,8 @@ class Snappy : public Decompressor {
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (block_.empty()) {
-      MOLDAU_TRY(const bool is_there, next_block());
-      if (!is_there) return 0;
+      MOLDAU_TRY(const bool has_block, next_block());
+      if (!has_block) return 0;
     }
     return move_front(block_, to);
   }
@@ -37,36 +37,36 @@ class Snappy : public Decompressor {
  private:
   result<bool, CompressionError> next_block() {
     if (error_) return fail(CompressionError(*error_));
-    if (!is_begun_) {
-      is_begun_ = true;
-      if (rest_.empty()) return broken("the snappy data is empty");
+    if (!started_) {
+      started_ = true;
+      if (rest_.empty()) return set_error("the snappy data is empty");
       if (!begins_stream(rest_)) return uncompress(rest_.size());
     }
     while (begins_stream(rest_)) rest_ = rest_.subspan(stream_header_bytes);
     if (rest_.size() < sizeof(int32_t)) return false;
     const auto length = load_be<int32_t>(rest_.data());
     rest_ = rest_.subspan(sizeof length);
-    if (length < 0 || length > chunk_max_bytes) return broken("a snappy chunk has an invalid length");
-    if (static_cast<size_t>(length) > rest_.size()) return broken("the snappy stream ends inside a chunk");
+    if (length < 0 || length > max_chunk_bytes) return set_error("a snappy chunk has an invalid length");
+    if (static_cast<size_t>(length) > rest_.size()) return set_error("the snappy stream ends inside a chunk");
     return uncompress(static_cast<size_t>(length));
   }
 
   result<bool, CompressionError> uncompress(size_t length) {
     const auto* from = reinterpret_cast<const char*>(rest_.data());
     size_t uncompressed = 0;
-    if (!snappy::GetUncompressedLength(from, length, &uncompressed) || uncompressed > length * ratio_max)
-      return broken("a snappy block declares an invalid size");
-    if (uncompressed > max_block_bytes_) return broken("a snappy block is too large", true);
-    const MutableByteView room = buffer_->resize(uncompressed);
-    if (!snappy::RawUncompress(from, length, reinterpret_cast<char*>(room.data())))
-      return broken("invalid snappy block");
-    block_ = room;
+    if (!snappy::GetUncompressedLength(from, length, &uncompressed) || uncompressed > length * max_snappy_ratio)
+      return set_error("a snappy block declares an invalid size");
+    if (uncompressed > max_block_bytes_) return set_error("a snappy block is too large", true);
+    const MutableByteView out = buffer_->resize(uncompressed);
+    if (!snappy::RawUncompress(from, length, reinterpret_cast<char*>(out.data())))
+      return set_error("invalid snappy block");
+    block_ = out;
     rest_ = rest_.subspan(length);
     return true;
   }
 
-  result<bool, CompressionError> broken(const char* what, bool is_too_large = false) {
-    error_ = {what, is_too_large};
+  result<bool, CompressionError> set_error(const char* message, bool is_too_large = false) {
+    error_ = {message, is_too_large};
     return fail(CompressionError(*error_));
   }
 
@@ -74,7 +74,7 @@ class Snappy : public Decompressor {
   size_t max_block_bytes_;
   BlockBuffer buffer_;
   ByteView block_;  // decompressed bytes not yet returned
-  bool is_begun_ = false;
+  bool started_ = false;
   std::optional<CompressionError> error_;
 };
 
@@ -89,8 +89,8 @@ Bytes compress_snappy(ByteView bytes) {
   std::memcpy(out.data(), magic.data(), magic.size());
   store_be<int32_t>(out.data() + 8, 1);
   store_be<int32_t>(out.data() + 12, 1);
-  for (size_t at = 0; at < bytes.size(); at += block_bytes) {
-    const ByteView block = bytes.subspan(at, std::min(block_bytes, bytes.size() - at));
+  for (size_t position = 0; position < bytes.size(); position += block_bytes) {
+    const ByteView block = bytes.subspan(position, std::min(block_bytes, bytes.size() - position));
     const size_t chunk = out.size();
     out.resize(chunk + sizeof(int32_t) + snappy::MaxCompressedLength(block.size()));
     size_t length = 0;

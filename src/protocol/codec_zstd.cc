@@ -47,13 +47,13 @@ class ZstdStream : public Decompressor {
       }
       ZSTD_inBuffer in{rest_.data(), rest_.size(), 0};
       ZSTD_outBuffer out{to.data(), to.size(), 0};
-      const size_t outcome = ZSTD_decompressStream(stream_, &out, &in);
-      if (ZSTD_isError(outcome)) {
+      const size_t status = ZSTD_decompressStream(stream_, &out, &in);
+      if (ZSTD_isError(status)) {
         error_ = "invalid zstd stream";
         continue;
       }
       rest_ = rest_.subspan(in.pos);
-      is_between_frames_ = outcome == 0;
+      is_between_frames_ = status == 0;
       output_bytes_ += out.pos;
       if (is_between_frames_ && !is_declared_size(output_bytes_ - frame_start_, declared_bytes_)) {
         error_ = "a zstd frame does not match its declared content size";
@@ -77,14 +77,14 @@ class ZstdStream : public Decompressor {
 
 struct ZstdDecoder {
   ZstdDecoder() { MOLDAU_ASSERT(context != nullptr); }
-  static bool is_worth_keeping() { return true; }  // it never streams, so it does not grow
+  static bool should_retain() { return true; }  // it never streams, so it does not grow
 
   std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context{ZSTD_createDCtx(), ZSTD_freeDCtx};
 };
 
 struct ZstdEncoder {
   ZstdEncoder() { MOLDAU_ASSERT(context != nullptr); }
-  [[nodiscard]] bool is_worth_keeping() const { return ZSTD_sizeof_CCtx(context.get()) <= recycled_max_bytes; }
+  [[nodiscard]] bool should_retain() const { return ZSTD_sizeof_CCtx(context.get()) <= max_recycled_bytes; }
 
   std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context{ZSTD_createCCtx(), ZSTD_freeCCtx};
 };
@@ -122,17 +122,17 @@ class ZstdFrame {
   // another batch.
   bool divide_buffer() {
     constexpr size_t gap_bytes = 64;  // the library would treat adjacent halves as one buffer
-    constexpr size_t usual_ratio_max = 8;
+    constexpr size_t max_typical_ratio = 8;
     const size_t ring_bytes = ZSTD_decodingBufferSize_min(header_.windowSize, header_.frameContentSize);
-    if (ring_bytes < header_.frameContentSize && 2 * ring_bytes + gap_bytes <= recycled_max_bytes) {
+    if (ring_bytes < header_.frameContentSize && 2 * ring_bytes + gap_bytes <= max_recycled_bytes) {
       const MutableByteView both = buffer_->resize(2 * ring_bytes + gap_bytes);
       half_ = both.first(ring_bytes);
       other_half_ = both.last(ring_bytes);
       return true;
     }
-    const size_t size = std::min(ring_bytes, recycled_max_bytes);
+    const size_t size = std::min(ring_bytes, max_recycled_bytes);
     const bool is_known = header_.frameContentSize != ZSTD_CONTENTSIZE_UNKNOWN;
-    if ((is_known ? header_.frameContentSize : usual_ratio_max * rest_.size()) > size) return false;
+    if ((is_known ? header_.frameContentSize : max_typical_ratio * rest_.size()) > size) return false;
     half_ = buffer_->resize(size);
     return true;
   }
@@ -144,13 +144,13 @@ class ZstdFrame {
       std::swap(half_, other_half_);
       used_bytes_ = 0;
     }
-    const size_t wanted = ZSTD_nextSrcSizeToDecompress(context());
-    if (wanted == 0 || wanted > rest_.size()) return false;
-    const MutableByteView room = half_.subspan(used_bytes_);
-    const size_t size = ZSTD_decompressContinue(context(), room.data(), room.size(), rest_.data(), wanted);
+    const size_t input_bytes = ZSTD_nextSrcSizeToDecompress(context());
+    if (input_bytes == 0 || input_bytes > rest_.size()) return false;
+    const MutableByteView out = half_.subspan(used_bytes_);
+    const size_t size = ZSTD_decompressContinue(context(), out.data(), out.size(), rest_.data(), input_bytes);
     if (ZSTD_isError(size)) return false;
-    rest_ = rest_.subspan(wanted);
-    block_ = room.first(size);
+    rest_ = rest_.subspan(input_bytes);
+    block_ = out.first(size);
     used_bytes_ += size;
     output_bytes_ += size;
     return !rest_.empty() || is_declared_size(output_bytes_, header_.frameContentSize);
@@ -180,18 +180,18 @@ class Zstd : public Decompressor {
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     if (frame_) {
-      if (const auto got = frame_->read(to)) {
-        ahead_bytes_ += *got;
-        return *got;
+      if (const auto bytes_read = frame_->read(to)) {
+        skip_bytes_ += *bytes_read;
+        return *bytes_read;
       }
       frame_.reset();
       stream_.emplace(compressed_, max_window_bytes_);
     }
-    while (ahead_bytes_ > 0) {
+    while (skip_bytes_ > 0) {
       std::byte skipped[4096];
-      MOLDAU_TRY(const size_t got, stream_->read({skipped, std::min(sizeof skipped, ahead_bytes_)}));
-      if (got == 0) return fail(CompressionError{"invalid zstd stream"});
-      ahead_bytes_ -= got;
+      MOLDAU_TRY(const size_t bytes_read, stream_->read({skipped, std::min(sizeof skipped, skip_bytes_)}));
+      if (bytes_read == 0) return fail(CompressionError{"invalid zstd stream"});
+      skip_bytes_ -= bytes_read;
     }
     return stream_->read(to);
   }
@@ -201,7 +201,7 @@ class Zstd : public Decompressor {
   size_t max_window_bytes_;
   std::optional<ZstdFrame> frame_;
   std::optional<ZstdStream> stream_;
-  size_t ahead_bytes_ = 0;  // already returned by frame_; stream_ must skip them
+  size_t skip_bytes_ = 0;  // already returned by frame_; stream_ must skip them
 };
 
 }  // namespace

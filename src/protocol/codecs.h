@@ -12,8 +12,8 @@
 namespace moldau::protocol {
 
 // A buffer for decompressed blocks, shared by all codecs on a thread.
-inline constexpr size_t recycled_max_bytes = 1 << 20;
-using BlockBuffer = Recycled<ScratchBuffer<recycled_max_bytes>>;
+inline constexpr size_t max_recycled_bytes = 1 << 20;
+using BlockBuffer = Recycled<ScratchBuffer<max_recycled_bytes>>;
 
 // Consumes as many bytes of `from` as fit in `to`, copying them unless they were decompressed in place. Returns the
 // byte count.
@@ -34,7 +34,7 @@ size_t declared_zstd_bytes(ByteView compressed);
 
 // Fixes the header checksum of an LZ4 frame. Early clients computed it incorrectly, and magic 0 preserves that bug
 // (KIP-57).
-Bytes with_right_lz4_header(ByteView frame);
+Bytes fix_lz4_header_checksum(ByteView frame);
 
 Bytes compress_gzip(ByteView bytes, std::optional<int> level);
 Bytes compress_snappy(ByteView bytes);

@@ -51,27 +51,28 @@ Bytes streamed_zstd(ByteView bytes, int window_log) {
   return out;
 }
 
-std::vector<std::pair<Codec, Bytes>> every_framing(ByteView bytes) {
+std::vector<std::pair<Codec, Bytes>> all_framings(ByteView bytes) {
   return {{Codec::gzip, compress(Codec::gzip, bytes)}, {Codec::snappy, compress(Codec::snappy, bytes)},
           {Codec::lz4, streamed_lz4(bytes)},           {Codec::lz4, streamed_lz4(bytes, LZ4F_blockChecksumEnabled)},
           {Codec::zstd, compress(Codec::zstd, bytes)}, {Codec::zstd, streamed_zstd(bytes, 16)},
           {Codec::zstd, streamed_zstd(bytes, 27)}};
 }
 
-bool restores(Codec codec, ByteView compressed, ByteView bytes) {
-  const auto back = decompress(codec, compressed, 64 << 20);
-  return back && equal(*back, bytes);
+bool round_trips(Codec codec, ByteView compressed, ByteView bytes) {
+  const auto decompressed = decompress(codec, compressed, 64 << 20);
+  return decompressed && equal(*decompressed, bytes);
 }
 
 TEST(Codecs, second_batch_reuses_context_and_buffer) {
   for (const size_t size : {300U, 170'000U})
-    for (const auto& [codec, compressed] : every_framing(numbered_lines(size)))
+    for (const auto& [codec, compressed] : all_framings(numbered_lines(size)))
       for (const bool is_second : {false, true}) {
         const int64_t before = heap_bytes();
         const auto source = open_decompressor(codec, compressed);
         std::byte to[1000];
         size_t total = 0;
-        for (auto got = source->read(to); got && *got > 0; got = source->read(to)) total += *got;
+        for (auto bytes_read = source->read(to); bytes_read && *bytes_read > 0; bytes_read = source->read(to))
+          total += *bytes_read;
         EXPECT_EQ(total, size);
         if (is_second) EXPECT_LT(heap_bytes() - before, 4096) << codec_name(codec) << " " << size;
       }
@@ -80,34 +81,34 @@ TEST(Codecs, second_batch_reuses_context_and_buffer) {
 TEST(Codecs, oversized_buffers_are_not_retained) {
   const Bytes bytes = numbered_lines(5 << 20);
   const int64_t before = heap_bytes();
-  for (const auto& [codec, compressed] : every_framing(bytes))
-    EXPECT_TRUE(restores(codec, compressed, bytes)) << codec_name(codec);
+  for (const auto& [codec, compressed] : all_framings(bytes))
+    EXPECT_TRUE(round_trips(codec, compressed, bytes)) << codec_name(codec);
   EXPECT_LT(heap_bytes() - before, 3 << 20);
 }
 
 TEST(Codecs, an_error_does_not_affect_the_next_batch) {
   const Bytes bytes = numbered_lines(20'000);
-  for (const auto& [codec, compressed] : every_framing(bytes))
-    for (size_t at = 0; at < compressed.size(); at += 3) {
-      Bytes damaged = compressed;
-      damaged[at] ^= std::byte{0x55};
-      (void)decompress(codec, damaged, 1 << 20);
-      ASSERT_TRUE(restores(codec, compressed, bytes)) << codec_name(codec) << " " << at;
+  for (const auto& [codec, compressed] : all_framings(bytes))
+    for (size_t position = 0; position < compressed.size(); position += 3) {
+      Bytes corrupted = compressed;
+      corrupted[position] ^= std::byte{0x55};
+      (void)decompress(codec, corrupted, 1 << 20);
+      ASSERT_TRUE(round_trips(codec, compressed, bytes)) << codec_name(codec) << " " << position;
     }
 }
 
 TEST(Codecs, decompressors_can_be_interleaved_on_one_thread) {
   const Bytes bytes = numbered_lines(200'000);
   const Bytes other = numbered_lines(200'000, 500);
-  for (const auto& [codec, compressed] : every_framing(bytes)) {
+  for (const auto& [codec, compressed] : all_framings(bytes)) {
     const auto source = open_decompressor(codec, compressed);
-    Bytes back;
+    Bytes decompressed;
     std::byte to[30'000];
-    for (auto got = source->read(to); got && *got > 0; got = source->read(to)) {
-      back.insert(back.end(), to, to + *got);
-      EXPECT_TRUE(restores(codec, compress(codec, other), other));
+    for (auto bytes_read = source->read(to); bytes_read && *bytes_read > 0; bytes_read = source->read(to)) {
+      decompressed.insert(decompressed.end(), to, to + *bytes_read);
+      EXPECT_TRUE(round_trips(codec, compress(codec, other), other));
     }
-    EXPECT_TRUE(equal(back, bytes)) << codec_name(codec);
+    EXPECT_TRUE(equal(decompressed, bytes)) << codec_name(codec);
   }
 }
 
@@ -133,8 +134,8 @@ TEST(Codecs, lz4_match_cannot_leak_stale_buffer_contents) {
   for (const size_t size : {100U, 10'000U}) {
     Bytes to(size, std::byte{'s'});
     std::ranges::fill(BlockBuffer()->resize(10'000), std::byte{'s'});
-    const auto got = open_decompressor(Codec::lz4, frame)->read(to);
-    if (got) EXPECT_FALSE(as_text(to).substr(0, *got).contains('s'));
+    const auto bytes_read = open_decompressor(Codec::lz4, frame)->read(to);
+    if (bytes_read) EXPECT_FALSE(as_text(to).substr(0, *bytes_read).contains('s'));
   }
 }
 

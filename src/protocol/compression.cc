@@ -63,16 +63,16 @@ result<Bytes, CompressionError> decompress(Codec codec, ByteView compressed, siz
       if (size == max_bytes) break;
       bytes.resize(std::min(max_bytes, size * 2));
     }
-    MOLDAU_TRY(const size_t got, source->read(MutableByteView(bytes).subspan(size)));
-    if (got == 0) {
+    MOLDAU_TRY(const size_t bytes_read, source->read(MutableByteView(bytes).subspan(size)));
+    if (bytes_read == 0) {
       bytes.resize(size);
       return bytes;
     }
-    size += got;
+    size += bytes_read;
   }
-  std::byte beyond{};
-  MOLDAU_TRY(const size_t got, source->read(MutableByteView(&beyond, 1)));
-  if (got != 0) return fail(CompressionError{"the decompressed size exceeds the limit", true});
+  std::byte extra{};
+  MOLDAU_TRY(const size_t bytes_read, source->read(MutableByteView(&extra, 1)));
+  if (bytes_read != 0) return fail(CompressionError{"the decompressed size exceeds the limit", true});
   return bytes;
 }
 

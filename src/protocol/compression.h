@@ -24,7 +24,7 @@ enum class Codec : uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 }
 [[nodiscard]] std::optional<Codec> codec_of_attributes(int16_t attributes);
 
 struct CompressionError {
-  std::string_view what;      // a static string
+  std::string_view message;   // a static string
   bool is_too_large = false;  // the data may be valid, but needs more memory than allowed
 };
 

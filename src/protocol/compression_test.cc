@@ -22,9 +22,9 @@ TEST(Compression, round_trips_data_of_any_size) {
   for (const Codec codec : codecs)
     for (const size_t size : {size_t{1}, size_t{100}, size_t{32768}, size_t{65536}, size_t{65537}, size_t{1'000'000}}) {
       const Bytes bytes = sample(size);
-      const auto back = decompress(codec, compress(codec, bytes), size);
-      ASSERT_TRUE(back.has_value()) << codec_name(codec) << " " << size << ": " << back.error().what;
-      EXPECT_EQ(*back, bytes) << codec_name(codec) << " " << size;
+      const auto decompressed = decompress(codec, compress(codec, bytes), size);
+      ASSERT_TRUE(decompressed.has_value()) << codec_name(codec) << " " << size << ": " << decompressed.error().message;
+      EXPECT_EQ(*decompressed, bytes) << codec_name(codec) << " " << size;
     }
 }
 
@@ -33,15 +33,15 @@ TEST(Compression, supports_small_reads) {
   for (const Codec codec : codecs) {
     const Bytes compressed = compress(codec, bytes);
     const auto source = open_decompressor(codec, compressed);
-    Bytes back;
+    Bytes decompressed;
     std::byte step[7];
     while (true) {
-      const auto got = source->read(step);
-      ASSERT_TRUE(got.has_value());
-      if (*got == 0) break;
-      back.insert(back.end(), step, step + *got);
+      const auto bytes_read = source->read(step);
+      ASSERT_TRUE(bytes_read.has_value());
+      if (*bytes_read == 0) break;
+      decompressed.insert(decompressed.end(), step, step + *bytes_read);
     }
-    EXPECT_EQ(back, bytes) << codec_name(codec);
+    EXPECT_EQ(decompressed, bytes) << codec_name(codec);
     EXPECT_EQ(*source->read(step), 0U) << "EOF is sticky";
   }
 }
@@ -53,9 +53,9 @@ TEST(Compression, every_truncation_is_a_permanent_error) {
     for (size_t length = 1; length < compressed.size(); length += 13) {
       const auto source = open_decompressor(codec, ByteView(compressed).first(length));
       Bytes to(4096);
-      auto got = source->read(to);
-      while (got && *got > 0) got = source->read(to);
-      EXPECT_FALSE(got.has_value()) << codec_name(codec) << " truncated to " << length;
+      auto bytes_read = source->read(to);
+      while (bytes_read && *bytes_read > 0) bytes_read = source->read(to);
+      EXPECT_FALSE(bytes_read.has_value()) << codec_name(codec) << " truncated to " << length;
       EXPECT_FALSE(source->read(to).has_value());
     }
   }

@@ -27,11 +27,11 @@ namespace moldau::protocol {
 namespace {
 
 template <class Message>
-size_t decode_cost_bytes(ByteView encoded, int16_t version, bool is_whole) {
+size_t decode_cost_bytes(ByteView encoded, int16_t version, bool is_valid) {
   const size_t before = allocated_bytes;
   Reader reader(encoded);
   const auto decoded = decode<Message>(reader, version);
-  EXPECT_EQ(decoded.has_value(), is_whole);
+  EXPECT_EQ(decoded.has_value(), is_valid);
   return allocated_bytes - before;
 }
 

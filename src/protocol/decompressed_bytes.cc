@@ -10,18 +10,18 @@ namespace moldau::protocol {
 
 namespace {
 
-constexpr size_t window_first_bytes = 16 * 1024;
+constexpr size_t initial_window_bytes = 16 * 1024;
 
 BatchError batch_error(const CompressionError& error) {
   return {error.is_too_large ? BatchError::Reason::too_large : BatchError::Reason::malformed_codec,
-          std::string(error.what)};
+          std::string(error.message)};
 }
 
 }  // namespace
 
 DecompressedBytes::DecompressedBytes(Codec codec, ByteView compressed, size_t max_bytes, size_t max_buffer_bytes)
     : decompressor_(open_decompressor(codec, compressed, std::min(max_bytes, max_buffer_bytes))),
-      left_bytes_(max_bytes) {}
+      remaining_bytes_(max_bytes) {}
 
 result<ByteView, BatchError> DecompressedBytes::peek(size_t count) {
   while (end_ - begin_ < count && !is_at_end_) MOLDAU_CHECK(read_more(count));
@@ -35,26 +35,26 @@ void DecompressedBytes::consume(size_t count) {
 
 result<bool, BatchError> DecompressedBytes::skip(size_t count) {
   while (true) {
-    const size_t here = std::min(count, end_ - begin_);
-    begin_ += here;
-    count -= here;
+    const size_t available = std::min(count, end_ - begin_);
+    begin_ += available;
+    count -= available;
     if (count == 0) return true;
     if (is_at_end_) return false;
     MOLDAU_CHECK(read_more(1));
   }
 }
 
-result<bool, BatchError> DecompressedBytes::ends_here() {
+result<bool, BatchError> DecompressedBytes::is_exhausted() {
   if (end_ > begin_) return false;
   if (is_at_end_) return true;
-  std::byte lost{};
-  auto got = decompressor_->read(MutableByteView(&lost, 1));
-  if (!got) return fail(batch_error(got.error()));
-  return *got == 0;
+  std::byte probe{};
+  auto bytes_read = decompressor_->read(MutableByteView(&probe, 1));
+  if (!bytes_read) return fail(batch_error(bytes_read.error()));
+  return *bytes_read == 0;
 }
 
 // Doubles the window when it is full, rather than allocating based on an untrusted length.
-result<void, BatchError> DecompressedBytes::read_more(size_t wanted) {
+result<void, BatchError> DecompressedBytes::read_more(size_t min_bytes) {
   if (begin_ > 0) {
     std::copy(window_.begin() + static_cast<ptrdiff_t>(begin_), window_.begin() + static_cast<ptrdiff_t>(end_),
               window_.begin());
@@ -62,16 +62,17 @@ result<void, BatchError> DecompressedBytes::read_more(size_t wanted) {
     begin_ = 0;
   }
   if (end_ == window_.size()) {  // full, but smaller than `min_bytes`
-    const size_t size = std::max(window_first_bytes, std::min({end_ * 2, wanted, end_ + left_bytes_ + 1}));
+    const size_t size = std::max(initial_window_bytes, std::min({end_ * 2, min_bytes, end_ + remaining_bytes_ + 1}));
     window_ = buffer_->resize(size, end_);
   }
 
-  auto got = decompressor_->read(window_.subspan(end_));
-  if (!got) return fail(batch_error(got.error()));
-  if (*got > left_bytes_) return fail(BatchError{BatchError::Reason::too_large, "the decompressed batch is too large"});
-  left_bytes_ -= *got;
-  end_ += *got;
-  is_at_end_ = *got == 0;
+  auto bytes_read = decompressor_->read(window_.subspan(end_));
+  if (!bytes_read) return fail(batch_error(bytes_read.error()));
+  if (*bytes_read > remaining_bytes_)
+    return fail(BatchError{BatchError::Reason::too_large, "the decompressed batch is too large"});
+  remaining_bytes_ -= *bytes_read;
+  end_ += *bytes_read;
+  is_at_end_ = *bytes_read == 0;
   return {};
 }
 

@@ -24,17 +24,17 @@ class DecompressedBytes {
   // Advances past bytes without keeping them. Returns false if the data ends first.
   [[nodiscard]] result<bool, BatchError> skip(size_t count);
   // Whether all data has been consumed. Keeps views from peek() valid but may discard a byte, so call it last.
-  [[nodiscard]] result<bool, BatchError> ends_here();
+  [[nodiscard]] result<bool, BatchError> is_exhausted();
 
  private:
-  [[nodiscard]] result<void, BatchError> read_more(size_t wanted);
+  [[nodiscard]] result<void, BatchError> read_more(size_t min_bytes);
 
   std::unique_ptr<Decompressor> decompressor_;
   Recycled<ScratchBuffer<64 * 1024>> buffer_;
   MutableByteView window_;  // in buffer_
   size_t begin_ = 0;        // start of unconsumed data
   size_t end_ = 0;          // end of data read
-  size_t left_bytes_;
+  size_t remaining_bytes_;
   bool is_at_end_ = false;
 };
 

@@ -12,12 +12,12 @@ namespace moldau::protocol {
 
 namespace {
 
-constexpr size_t legacy_crc_at = 12;
-constexpr size_t legacy_magic_at = 16;
-constexpr size_t timestamp_at = 18;
+constexpr size_t legacy_crc_offset = 12;
+constexpr size_t legacy_magic_offset = 16;
+constexpr size_t legacy_timestamp_offset = 18;
 constexpr int8_t legacy_log_append_time_bit = 0x08;
 
-BatchError malformed_message(std::string what) { return {BatchError::Reason::malformed, std::move(what)}; }
+BatchError malformed_message(std::string message) { return {BatchError::Reason::malformed, std::move(message)}; }
 
 // The common format of outer messages and inner records.
 struct Message {
@@ -52,8 +52,8 @@ result<Message, BatchError> read_message(ByteView bytes) {
   return message;
 }
 
-bool is_crc_right(ByteView bytes, uint32_t crc) {
-  const ByteView covered = bytes.subspan(legacy_magic_at);
+bool is_crc_valid(ByteView bytes, uint32_t crc) {
+  const ByteView covered = bytes.subspan(legacy_magic_offset);
   return crc32(0, reinterpret_cast<const Bytef*>(covered.data()), static_cast<uInt>(covered.size())) == crc;
 }
 
@@ -85,23 +85,23 @@ result<void, BatchError> read_inner_messages(LegacyBatch& batch, const Message& 
 }  // namespace
 
 result<LegacyBatch, BatchError> read_legacy_batch(ByteView bytes, size_t max_bytes) {
-  MOLDAU_ASSERT(bytes.size() > batch_up_to_magic_bytes && load_be<int8_t>(bytes.data() + legacy_magic_at) < 2);
+  MOLDAU_ASSERT(bytes.size() > batch_up_to_magic_bytes && load_be<int8_t>(bytes.data() + legacy_magic_offset) < 2);
   LegacyBatch batch;
-  batch.magic = load_be<int8_t>(bytes.data() + legacy_magic_at);
-  const auto attributes = load_be<int8_t>(bytes.data() + legacy_magic_at + 1);
+  batch.magic = load_be<int8_t>(bytes.data() + legacy_magic_offset);
+  const auto attributes = load_be<int8_t>(bytes.data() + legacy_magic_offset + 1);
   const auto codec = codec_of_attributes(attributes);
   if (!codec)
     return fail(
         BatchError{BatchError::Reason::unknown_codec, fmt::format("unknown compression codec {}", attributes & 7)});
   if (*codec == Codec::zstd) return fail(malformed_message("zstd is not allowed in magic 0 and 1"));
   batch.codec = *codec;
-  batch.crc = load_be<uint32_t>(bytes.data() + legacy_crc_at);
-  batch.is_crc_right = is_crc_right(bytes, batch.crc);
+  batch.crc = load_be<uint32_t>(bytes.data() + legacy_crc_offset);
+  batch.is_crc_valid = is_crc_valid(bytes, batch.crc);
   batch.last_offset = Offset(load_be<int64_t>(bytes.data()));
-  if (batch.magic == 1 && bytes.size() >= timestamp_at + sizeof(int64_t)) {
+  if (batch.magic == 1 && bytes.size() >= legacy_timestamp_offset + sizeof(int64_t)) {
     batch.timestamp_type =
         (attributes & legacy_log_append_time_bit) != 0 ? TimestampType::log_append_time : TimestampType::create_time;
-    batch.max_timestamp_ms = load_be<int64_t>(bytes.data() + timestamp_at);
+    batch.max_timestamp_ms = load_be<int64_t>(bytes.data() + legacy_timestamp_offset);
   }
   const auto message = read_message(bytes);
   if (!message) {
@@ -116,64 +116,65 @@ result<LegacyBatch, BatchError> read_legacy_batch(ByteView bytes, size_t max_byt
   }
   if (!message->value) return fail(malformed_message("a compressed message without a value"));
   const bool may_have_wrong_header = batch.codec == Codec::lz4 && batch.magic == 0;
-  const Bytes fixed = may_have_wrong_header ? with_right_lz4_header(*message->value) : Bytes();
+  const Bytes fixed = may_have_wrong_header ? fix_lz4_header_checksum(*message->value) : Bytes();
   auto inner = decompress(batch.codec, may_have_wrong_header ? ByteView(fixed) : *message->value, max_bytes);
-  if (!inner) return fail(BatchError{BatchError::Reason::malformed_codec, std::string(inner.error().what)});
+  if (!inner) return fail(BatchError{BatchError::Reason::malformed_codec, std::string(inner.error().message)});
   batch.decompressed = std::move(*inner);
   MOLDAU_CHECK(read_inner_messages(batch, *message));
   return batch;
 }
 
 result<LegacyBatch, BatchError> read_convertible_batch(ByteView batch, size_t max_bytes) {
-  MOLDAU_TRY(LegacyBatch read, read_legacy_batch(batch, max_bytes));
-  if (read.records_error) return fail(*std::move(read.records_error));
+  MOLDAU_TRY(LegacyBatch legacy, read_legacy_batch(batch, max_bytes));
+  if (legacy.records_error) return fail(*std::move(legacy.records_error));
   Offset previous(-1);
-  for (const LegacyRecord& record : read.records) {
-    if (record.offset <= previous || record.offset > read.last_offset || record.offset - read.base_offset() > INT32_MAX)
+  for (const LegacyRecord& record : legacy.records) {
+    if (record.offset <= previous || record.offset > legacy.last_offset ||
+        record.offset - legacy.base_offset() > INT32_MAX)
       return fail(malformed_message("a message with a negative, non-increasing or out-of-range offset"));
     previous = record.offset;
   }
-  return read;
+  return legacy;
 }
 
 result<Bytes, BatchError> convert_legacy_batch(ByteView batch, size_t max_bytes) {
-  MOLDAU_TRY(const LegacyBatch read, read_convertible_batch(batch, max_bytes));
-  BatchBuilder builder({.base_offset = read.base_offset(),
-                        .timestamp_type = read.magic == 0 ? TimestampType::create_time : read.timestamp_type,
-                        .log_append_time_ms = read.max_timestamp_ms});
-  for (const LegacyRecord& record : read.records)
+  MOLDAU_TRY(const LegacyBatch legacy, read_convertible_batch(batch, max_bytes));
+  BatchBuilder builder({.base_offset = legacy.base_offset(),
+                        .timestamp_type = legacy.magic == 0 ? TimestampType::create_time : legacy.timestamp_type,
+                        .log_append_time_ms = legacy.max_timestamp_ms});
+  for (const LegacyRecord& record : legacy.records)
     builder.append_at(record.offset, record.timestamp_ms, record.key, record.value);
   return builder.finish();
 }
 
-RecordBatchHeader read_header_of_any_magic(ByteView front) {
-  MOLDAU_ASSERT(front.size() >= timestamp_at);
-  const auto magic = load_be<int8_t>(front.data() + legacy_magic_at);
-  if (magic >= 2) return read_batch_header(front);
+RecordBatchHeader read_header_any_magic(ByteView prefix) {
+  MOLDAU_ASSERT(prefix.size() >= legacy_timestamp_offset);
+  const auto magic = load_be<int8_t>(prefix.data() + legacy_magic_offset);
+  if (magic >= 2) return read_batch_header(prefix);
   RecordBatchHeader header;
-  header.base_offset = Offset(load_be<int64_t>(front.data()));
-  header.length = load_be<int32_t>(front.data() + 8);
+  header.base_offset = Offset(load_be<int64_t>(prefix.data()));
+  header.length = load_be<int32_t>(prefix.data() + 8);
   header.magic = magic;
-  header.crc = load_be<uint32_t>(front.data() + legacy_crc_at);
+  header.crc = load_be<uint32_t>(prefix.data() + legacy_crc_offset);
   // Codec and timestamp type use the same bits as in magic 2; ignore the others.
-  const auto attributes = load_be<int8_t>(front.data() + legacy_magic_at + 1);
+  const auto attributes = load_be<int8_t>(prefix.data() + legacy_magic_offset + 1);
   header.attributes = static_cast<int16_t>(attributes & (magic == 0 ? codec_mask : codec_mask | log_append_time_bit));
-  if (magic == 1 && front.size() >= timestamp_at + sizeof(int64_t))
-    header.base_timestamp_ms = header.max_timestamp_ms = load_be<int64_t>(front.data() + timestamp_at);
+  if (magic == 1 && prefix.size() >= legacy_timestamp_offset + sizeof(int64_t))
+    header.base_timestamp_ms = header.max_timestamp_ms = load_be<int64_t>(prefix.data() + legacy_timestamp_offset);
   return header;
 }
 
-bool is_crc_right_in_any_magic(ByteView batch) {
-  if (load_be<int8_t>(batch.data() + legacy_magic_at) >= 2) return is_batch_crc_right(batch);
-  return is_crc_right(batch, load_be<uint32_t>(batch.data() + legacy_crc_at));
+bool is_crc_valid_any_magic(ByteView batch) {
+  if (load_be<int8_t>(batch.data() + legacy_magic_offset) >= 2) return is_batch_crc_valid(batch);
+  return is_crc_valid(batch, load_be<uint32_t>(batch.data() + legacy_crc_offset));
 }
 
-result<Offset, BatchError> first_offset_in_any_magic(ByteView batch) {
-  const RecordBatchHeader header = read_header_of_any_magic(batch);
+result<Offset, BatchError> first_offset_any_magic(ByteView batch) {
+  const RecordBatchHeader header = read_header_any_magic(batch);
   if (header.magic >= 2 || header.codec() == Codec::none) return header.base_offset;
   constexpr size_t max_bytes = 64 << 20;
-  MOLDAU_TRY(const LegacyBatch read, read_legacy_batch(batch, max_bytes));
-  return read.base_offset();
+  MOLDAU_TRY(const LegacyBatch legacy, read_legacy_batch(batch, max_bytes));
+  return legacy.base_offset();
 }
 
 }  // namespace moldau::protocol

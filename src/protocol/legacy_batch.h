@@ -29,7 +29,7 @@ struct LegacyBatch {
   int64_t max_timestamp_ms = no_timestamp_ms;
   Offset last_offset;  // the outer message's offset
   uint32_t crc = 0;
-  bool is_crc_right = false;
+  bool is_crc_valid = false;
   Bytes decompressed;  // data of the inner records
   std::vector<LegacyRecord> records;
   std::optional<BatchError> records_error;  // set if `records` is incomplete
@@ -49,10 +49,10 @@ struct LegacyBatch {
 // Reads the start of a batch of any magic, at least up to its timestamp, into a v2 header. For magic 0 and 1,
 // base_offset is the offset in the outer message, which belongs to the last record; fields that these formats lack
 // (leader epoch, producer, count) keep their defaults.
-[[nodiscard]] RecordBatchHeader read_header_of_any_magic(ByteView front);
+[[nodiscard]] RecordBatchHeader read_header_any_magic(ByteView prefix);
 // Checks the CRC-32 of the outer message for magic 0 and 1, the CRC-32C for magic 2. `batch` must be complete.
-[[nodiscard]] bool is_crc_right_in_any_magic(ByteView batch);
+[[nodiscard]] bool is_crc_valid_any_magic(ByteView batch);
 // Returns the first record's offset. For a compressed batch of an old format, this decompresses up to 64 MiB.
-[[nodiscard]] result<Offset, BatchError> first_offset_in_any_magic(ByteView batch);
+[[nodiscard]] result<Offset, BatchError> first_offset_any_magic(ByteView batch);
 
 }  // namespace moldau::protocol

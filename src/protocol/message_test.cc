@@ -206,7 +206,7 @@ TEST(Message, element_weight_includes_enclosing_names) {
     const Bytes bytes = encode_to_bytes(request, 9);
     Reader reader(bytes, limit);
     if (decode<ProduceRequest>(reader, 9)) return reader.weight_bytes();
-    EXPECT_EQ(reader.error().reason, DecodeError::Reason::too_heavy);
+    EXPECT_EQ(reader.error().reason, DecodeError::Reason::weight_over_limit);
     return std::nullopt;
   };
   const size_t heavy = *weight(1000, SIZE_MAX);

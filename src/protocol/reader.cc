@@ -22,7 +22,7 @@ std::string DecodeError::to_string() const {
       return fmt::format("at byte {}: a count of {} is more than the remaining bytes can hold", position, value);
     case Reason::count_over_limit:
       return fmt::format("at byte {}: a count of {} is over the limit", position, value);
-    case Reason::too_heavy:
+    case Reason::weight_over_limit:
       return fmt::format("at byte {}: the decoded elements would take more than {} bytes of memory", position, value);
     case Reason::varint_too_long:
       return fmt::format("at byte {}: a varint is too long", position);
@@ -40,7 +40,7 @@ void Reader::fail(DecodeError::Reason reason, int64_t value) {
   if (failed_) return;
   failed_ = true;
   error_ = DecodeError{reason, position(), value};
-  at_ = end_;
+  cursor_ = end_;
 }
 
 ByteView Reader::take(size_t count) {
@@ -48,15 +48,15 @@ ByteView Reader::take(size_t count) {
     fail(DecodeError::Reason::truncated, static_cast<int64_t>(count));
     return {};
   }
-  const ByteView taken(at_, count);
-  at_ += count;
-  return taken;
+  const ByteView view(cursor_, count);
+  cursor_ += count;
+  return view;
 }
 
 Uuid Reader::uuid() {
-  const int64_t most = int64();
-  const int64_t least = int64();
-  return {most, least};
+  const int64_t most_significant = int64();
+  const int64_t least_significant = int64();
+  return {most_significant, least_significant};
 }
 
 uint32_t Reader::long_unsigned_varint() {
@@ -90,7 +90,7 @@ std::optional<ByteView> Reader::sized_bytes(int32_t length, bool nullable) {
 }
 
 // Adds the weight of bytes that are about to be copied.
-std::optional<ByteView> Reader::weighed(std::optional<ByteView> bytes) {
+std::optional<ByteView> Reader::charge_weight(std::optional<ByteView> bytes) {
   if (bytes) add_weight(bytes->size());
   return failed_ ? std::nullopt : bytes;
 }
@@ -102,7 +102,7 @@ std::optional<ByteView> Reader::string_bytes(bool compact, bool nullable) {
     return std::nullopt;
   }
   enclosing_string_bytes_ += static_cast<size_t>(std::max(length, 0));
-  return weighed(sized_bytes(length, nullable));
+  return charge_weight(sized_bytes(length, nullable));
 }
 
 std::string Reader::string(bool compact) {
@@ -117,12 +117,12 @@ std::optional<std::string> Reader::nullable_string(bool compact, bool nullable) 
 }
 
 Bytes Reader::bytes(bool compact) {
-  const auto view = weighed(sized_bytes(compact ? compact_length() : int32(), false));
+  const auto view = charge_weight(sized_bytes(compact ? compact_length() : int32(), false));
   return view ? to_bytes(*view) : Bytes();
 }
 
 std::optional<Bytes> Reader::nullable_bytes(bool compact, bool nullable) {
-  const auto view = weighed(sized_bytes(compact ? compact_length() : int32(), nullable));
+  const auto view = charge_weight(sized_bytes(compact ? compact_length() : int32(), nullable));
   if (!view) return std::nullopt;
   return to_bytes(*view);
 }
@@ -132,13 +132,13 @@ Records Reader::records(bool compact, bool nullable) {
   return view ? Records(*view) : Records();
 }
 
-std::optional<uint32_t> Reader::array_count(bool compact, bool nullable, size_t smallest_element) {
+std::optional<uint32_t> Reader::array_count(bool compact, bool nullable, size_t min_element_bytes) {
   const int32_t count = compact ? compact_length() : int32();
   if (count < 0) {
     if (!nullable) fail(DecodeError::Reason::null_not_allowed);
     return std::nullopt;
   }
-  if (static_cast<size_t>(count) > remaining() / smallest_element) {
+  if (static_cast<size_t>(count) > remaining() / min_element_bytes) {
     fail(DecodeError::Reason::count_too_large, count);
     return std::nullopt;
   }
@@ -171,19 +171,19 @@ Reader::TaggedFieldStart Reader::begin_tagged_field() {
   return start;
 }
 
-void Reader::unknown_tagged_field(TaggedFieldStart start, std::vector<TaggedField>& kept) {
+void Reader::unknown_tagged_field(TaggedFieldStart start, std::vector<TaggedField>& unknown_fields) {
   const ByteView data = take(start.size_bytes);
   add_weight(min_element_weight_bytes + data.size());
-  if (!failed_) kept.push_back({start.tag, to_bytes(data)});
+  if (!failed_) unknown_fields.push_back({start.tag, to_bytes(data)});
 }
 
 void Reader::end_tagged_field(TaggedFieldStart start) {
   if (!failed_ && position() != start.end) fail(DecodeError::Reason::tagged_field_size, start.size_bytes);
 }
 
-void Reader::unknown_tagged_fields(std::vector<TaggedField>& kept) {
+void Reader::unknown_tagged_fields(std::vector<TaggedField>& unknown_fields) {
   for (uint32_t left = tagged_field_count(); left > 0 && !failed_; --left)
-    unknown_tagged_field(begin_tagged_field(), kept);
+    unknown_tagged_field(begin_tagged_field(), unknown_fields);
 }
 
 }  // namespace moldau::protocol

@@ -40,7 +40,7 @@ struct DecodeError {
     length_too_large,     // value: the length
     count_too_large,      // value: the count, which cannot fit in the remaining bytes
     count_over_limit,     // value: the count, which exceeds max_array_elements or max_tagged_fields
-    too_heavy,            // value: the weight limit, in bytes
+    weight_over_limit,    // value: the weight limit, in bytes
     varint_too_long,      // more than 5 bytes, or 10 for 64-bit numbers
     tagged_field_size,    // value: the declared size of a known tagged field, which differs from its actual size
     unsupported_version,  // value: the version
@@ -56,7 +56,7 @@ struct DecodeError {
 class Reader {
  public:
   explicit Reader(ByteView bytes, size_t max_weight_bytes = SIZE_MAX)
-      : begin_(bytes.data()), at_(begin_), end_(begin_ + bytes.size()), max_weight_bytes_(max_weight_bytes) {}
+      : begin_(bytes.data()), cursor_(begin_), end_(begin_ + bytes.size()), max_weight_bytes_(max_weight_bytes) {}
 
   bool boolean() { return number<uint8_t>() != 0; }
   int8_t int8() { return number<int8_t>(); }
@@ -69,13 +69,13 @@ class Reader {
   Uuid uuid();
 
   uint32_t unsigned_varint() {
-    if (at_ != end_ && *at_ < std::byte{0x80}) [[likely]]
-      return std::to_integer<uint32_t>(*at_++);
+    if (cursor_ != end_ && *cursor_ < std::byte{0x80}) [[likely]]
+      return std::to_integer<uint32_t>(*cursor_++);
     return long_unsigned_varint();
   }
   uint64_t unsigned_varlong() {
-    if (at_ != end_ && *at_ < std::byte{0x80}) [[likely]]
-      return std::to_integer<uint64_t>(*at_++);
+    if (cursor_ != end_ && *cursor_ < std::byte{0x80}) [[likely]]
+      return std::to_integer<uint64_t>(*cursor_++);
     return long_unsigned_varlong();
   }
   int32_t varint() {  // zigzag, as in records
@@ -96,14 +96,14 @@ class Reader {
   bool is_struct_present() { return int8() >= 0; }
 
   // Returns the number of elements; null for a null array.
-  std::optional<uint32_t> array_count(bool compact, bool nullable, size_t smallest_element);
+  std::optional<uint32_t> array_count(bool compact, bool nullable, size_t min_element_bytes);
 
   // Call these before and after reading each element; `size_bytes` is its in-memory size.
   [[nodiscard]] size_t begin_element(size_t size_bytes) {
     add_weight(std::max(size_bytes, min_element_weight_bytes) + enclosing_string_bytes_);
     return enclosing_string_bytes_;
   }
-  void end_element(size_t begun) { enclosing_string_bytes_ = begun; }
+  void end_element(size_t saved_string_bytes) { enclosing_string_bytes_ = saved_string_bytes; }
   [[nodiscard]] size_t weight_bytes() const { return weight_bytes_; }
 
   // To read tagged fields, call tagged_field_count(), then for each field begin_tagged_field(), read or keep it, and
@@ -115,20 +115,20 @@ class Reader {
   };
   uint32_t tagged_field_count();
   TaggedFieldStart begin_tagged_field();
-  void unknown_tagged_field(TaggedFieldStart start, std::vector<TaggedField>& kept);
+  void unknown_tagged_field(TaggedFieldStart start, std::vector<TaggedField>& unknown_fields);
   void end_tagged_field(TaggedFieldStart start);
-  void unknown_tagged_fields(std::vector<TaggedField>& kept);
+  void unknown_tagged_fields(std::vector<TaggedField>& unknown_fields);
 
   // Returns the next `count` bytes as a view. Fails if there are fewer.
   ByteView take(size_t count);
   ByteView rest() { return take(remaining()); }
-  [[nodiscard]] ByteView peek_rest() const { return {at_, end_}; }
+  [[nodiscard]] ByteView peek_rest() const { return {cursor_, end_}; }
 
   void fail(DecodeError::Reason reason, int64_t value = 0);
   [[nodiscard]] bool failed() const { return failed_; }
   [[nodiscard]] const DecodeError& error() const { return error_; }
-  [[nodiscard]] size_t position() const { return static_cast<size_t>(at_ - begin_); }
-  [[nodiscard]] size_t remaining() const { return static_cast<size_t>(end_ - at_); }
+  [[nodiscard]] size_t position() const { return static_cast<size_t>(cursor_ - begin_); }
+  [[nodiscard]] size_t remaining() const { return static_cast<size_t>(end_ - cursor_); }
 
  private:
   template <class Number>
@@ -137,16 +137,16 @@ class Reader {
       fail(DecodeError::Reason::truncated, static_cast<int64_t>(sizeof(Number)));
       return 0;
     }
-    const Number value = load_be<Number>(at_);
-    at_ += sizeof(Number);
+    const Number value = load_be<Number>(cursor_);
+    cursor_ += sizeof(Number);
     return value;
   }
   void add_weight(size_t bytes) {
     weight_bytes_ += bytes;
     if (weight_bytes_ > max_weight_bytes_) [[unlikely]]
-      fail(DecodeError::Reason::too_heavy, static_cast<int64_t>(max_weight_bytes_));
+      fail(DecodeError::Reason::weight_over_limit, static_cast<int64_t>(max_weight_bytes_));
   }
-  std::optional<ByteView> weighed(std::optional<ByteView> bytes);
+  std::optional<ByteView> charge_weight(std::optional<ByteView> bytes);
   uint32_t long_unsigned_varint();
   uint64_t long_unsigned_varlong();
   int32_t compact_length() { return static_cast<int32_t>(unsigned_varint() - 1); }
@@ -154,7 +154,7 @@ class Reader {
   std::optional<ByteView> string_bytes(bool compact, bool nullable);
 
   const std::byte* begin_;
-  const std::byte* at_;
+  const std::byte* cursor_;
   const std::byte* end_;
   size_t max_weight_bytes_;
   size_t weight_bytes_ = 0;
@@ -164,30 +164,30 @@ class Reader {
 };
 
 // Initial allocation limit for an array. Beyond it, a vector grows with the elements actually read.
-inline constexpr size_t array_first_reserve_bytes = 16 * 1024;
+inline constexpr size_t initial_array_reserve_bytes = 16 * 1024;
 
 template <class Element, class ReadElement>
 void read_elements(Reader& reader, std::vector<Element>& out, uint32_t count, ReadElement read_element) {
   out.clear();
-  out.reserve(std::min<size_t>(count, array_first_reserve_bytes / sizeof(Element) + 1));
+  out.reserve(std::min<size_t>(count, initial_array_reserve_bytes / sizeof(Element) + 1));
   for (; count > 0 && !reader.failed(); --count) {
-    const size_t begun = reader.begin_element(sizeof(Element));
+    const size_t saved_string_bytes = reader.begin_element(sizeof(Element));
     read_element(out.emplace_back());
-    reader.end_element(begun);
+    reader.end_element(saved_string_bytes);
   }
 }
 
 template <class Element, class ReadElement>
-void read_array(Reader& reader, std::vector<Element>& out, bool compact, size_t smallest_element,
+void read_array(Reader& reader, std::vector<Element>& out, bool compact, size_t min_element_bytes,
                 ReadElement read_element) {
-  if (const auto count = reader.array_count(compact, false, smallest_element))
+  if (const auto count = reader.array_count(compact, false, min_element_bytes))
     read_elements(reader, out, *count, read_element);
 }
 
 template <class Element, class ReadElement>
 void read_nullable_array(Reader& reader, std::optional<std::vector<Element>>& out, bool compact, bool nullable,
-                         size_t smallest_element, ReadElement read_element) {
-  const auto count = reader.array_count(compact, nullable, smallest_element);
+                         size_t min_element_bytes, ReadElement read_element) {
+  const auto count = reader.array_count(compact, nullable, min_element_bytes);
   if (count) {
     read_elements(reader, out.emplace(), *count, read_element);
   } else {

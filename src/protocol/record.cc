@@ -7,7 +7,7 @@ namespace moldau::protocol {
 
 namespace {
 
-BatchError malformed(std::string_view what) { return {BatchError::Reason::malformed, std::string(what)}; }
+BatchError malformed(std::string_view message) { return {BatchError::Reason::malformed, std::string(message)}; }
 
 std::optional<ByteView> read_nullable(Reader& in) {
   const int32_t length = in.varint();
@@ -55,7 +55,7 @@ result<void, BatchError> read_record(ByteView& rest, Record& record) {
 }
 
 void RecordHeaders::Iterator::read() {
-  if (left_ == 0) return;
+  if (remaining_ == 0) return;
   Reader in(rest_);
   header_.key = as_text(in.take(static_cast<size_t>(in.varint())));
   header_.value = read_nullable(in);

@@ -31,21 +31,21 @@ class RecordHeaders {
     using value_type = RecordHeader;
     using difference_type = std::ptrdiff_t;
 
-    Iterator(ByteView encoded, uint32_t count) : rest_(encoded), left_(count) { read(); }
+    Iterator(ByteView encoded, uint32_t count) : rest_(encoded), remaining_(count) { read(); }
     const RecordHeader& operator*() const { return header_; }
     Iterator& operator++() {
-      --left_;
+      --remaining_;
       read();
       return *this;
     }
     void operator++(int) { ++*this; }
-    bool operator==(std::default_sentinel_t) const { return left_ == 0; }
+    bool operator==(std::default_sentinel_t) const { return remaining_ == 0; }
 
    private:
     void read();
 
     ByteView rest_;
-    uint32_t left_;
+    uint32_t remaining_;
     RecordHeader header_;
   };
 

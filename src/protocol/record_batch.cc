@@ -13,15 +13,15 @@ namespace moldau::protocol {
 
 namespace {
 
-constexpr size_t leader_epoch_at = 12;
-constexpr size_t magic_at = 16;
-constexpr size_t crc_at = 17;
-constexpr size_t attributes_at = 21;  // the CRC covers everything from here on
-constexpr size_t max_timestamp_at = 35;
-constexpr int32_t smallest_length = 14;  // of an empty magic 0 message
+constexpr size_t leader_epoch_offset = 12;
+constexpr size_t magic_offset = 16;
+constexpr size_t crc_offset = 17;
+constexpr size_t attributes_offset = 21;  // the CRC covers everything from here on
+constexpr size_t max_timestamp_offset = 35;
+constexpr int32_t min_batch_length = 14;  // of an empty magic 0 message
 constexpr int16_t known_attributes = 0x7f;
 
-BatchError error(BatchError::Reason reason, std::string what) { return {reason, std::move(what)}; }
+BatchError error(BatchError::Reason reason, std::string message) { return {reason, std::move(message)}; }
 
 }  // namespace
 
@@ -36,48 +36,48 @@ int32_t RecordBatchHeader::last_sequence() const {
 
 RecordBatchHeader read_batch_header(ByteView batch) {
   MOLDAU_ASSERT(batch.size() >= record_batch_header_bytes);
-  const std::byte* at = batch.data();
+  const std::byte* data = batch.data();
   RecordBatchHeader header;
-  header.base_offset = Offset(load_be<int64_t>(at));
-  header.length = load_be<int32_t>(at + 8);
-  header.leader_epoch = LeaderEpoch(load_be<int32_t>(at + leader_epoch_at));
-  header.magic = load_be<int8_t>(at + magic_at);
-  header.crc = load_be<uint32_t>(at + crc_at);
-  header.attributes = load_be<int16_t>(at + attributes_at);
-  header.last_offset_delta = load_be<int32_t>(at + 23);
-  header.base_timestamp_ms = load_be<int64_t>(at + 27);
-  header.max_timestamp_ms = load_be<int64_t>(at + max_timestamp_at);
-  header.producer_id = ProducerId(load_be<int64_t>(at + 43));
-  header.producer_epoch = ProducerEpoch(load_be<int16_t>(at + 51));
-  header.base_sequence = load_be<int32_t>(at + 53);
-  header.count = load_be<int32_t>(at + 57);
+  header.base_offset = Offset(load_be<int64_t>(data));
+  header.length = load_be<int32_t>(data + 8);
+  header.leader_epoch = LeaderEpoch(load_be<int32_t>(data + leader_epoch_offset));
+  header.magic = load_be<int8_t>(data + magic_offset);
+  header.crc = load_be<uint32_t>(data + crc_offset);
+  header.attributes = load_be<int16_t>(data + attributes_offset);
+  header.last_offset_delta = load_be<int32_t>(data + 23);
+  header.base_timestamp_ms = load_be<int64_t>(data + 27);
+  header.max_timestamp_ms = load_be<int64_t>(data + max_timestamp_offset);
+  header.producer_id = ProducerId(load_be<int64_t>(data + 43));
+  header.producer_epoch = ProducerEpoch(load_be<int16_t>(data + 51));
+  header.base_sequence = load_be<int32_t>(data + 53);
+  header.count = load_be<int32_t>(data + 57);
   return header;
 }
 
 void write_batch_header(MutableByteView batch, const RecordBatchHeader& header) {
   MOLDAU_ASSERT(batch.size() >= record_batch_header_bytes);
-  std::byte* at = batch.data();
-  store_be(at, header.base_offset.value());
-  store_be(at + 8, header.length);
-  store_be(at + leader_epoch_at, header.leader_epoch.value());
-  store_be(at + magic_at, header.magic);
-  store_be(at + crc_at, header.crc);
-  store_be(at + attributes_at, header.attributes);
-  store_be(at + 23, header.last_offset_delta);
-  store_be(at + 27, header.base_timestamp_ms);
-  store_be(at + max_timestamp_at, header.max_timestamp_ms);
-  store_be(at + 43, header.producer_id.value());
-  store_be(at + 51, header.producer_epoch.value());
-  store_be(at + 53, header.base_sequence);
-  store_be(at + 57, header.count);
+  std::byte* data = batch.data();
+  store_be(data, header.base_offset.value());
+  store_be(data + 8, header.length);
+  store_be(data + leader_epoch_offset, header.leader_epoch.value());
+  store_be(data + magic_offset, header.magic);
+  store_be(data + crc_offset, header.crc);
+  store_be(data + attributes_offset, header.attributes);
+  store_be(data + 23, header.last_offset_delta);
+  store_be(data + 27, header.base_timestamp_ms);
+  store_be(data + max_timestamp_offset, header.max_timestamp_ms);
+  store_be(data + 43, header.producer_id.value());
+  store_be(data + 51, header.producer_epoch.value());
+  store_be(data + 53, header.base_sequence);
+  store_be(data + 57, header.count);
 }
 
 uint32_t batch_crc(ByteView batch) {
   MOLDAU_ASSERT(batch.size() >= record_batch_header_bytes);
-  return crc32c(batch.subspan(attributes_at));
+  return crc32c(batch.subspan(attributes_offset));
 }
 
-bool is_batch_crc_right(ByteView batch) { return batch_crc(batch) == load_be<uint32_t>(batch.data() + crc_at); }
+bool is_batch_crc_valid(ByteView batch) { return batch_crc(batch) == load_be<uint32_t>(batch.data() + crc_offset); }
 
 void patch_base_offset(MutableByteView batch, Offset base_offset) {
   MOLDAU_ASSERT(batch.size() >= record_batch_header_bytes);
@@ -86,7 +86,7 @@ void patch_base_offset(MutableByteView batch, Offset base_offset) {
 
 void patch_leader_epoch(MutableByteView batch, LeaderEpoch epoch) {
   MOLDAU_ASSERT(batch.size() >= record_batch_header_bytes);
-  store_be(batch.data() + leader_epoch_at, epoch.value());
+  store_be(batch.data() + leader_epoch_offset, epoch.value());
 }
 
 void patch_timestamp(MutableByteView batch, TimestampType type, int64_t max_timestamp_ms) {
@@ -94,20 +94,20 @@ void patch_timestamp(MutableByteView batch, TimestampType type, int64_t max_time
   if (header.timestamp_type() == type && header.max_timestamp_ms == max_timestamp_ms) return;
   int16_t attributes = header.attributes & known_attributes & ~log_append_time_bit;
   if (type == TimestampType::log_append_time) attributes |= log_append_time_bit;
-  store_be(batch.data() + attributes_at, attributes);
-  store_be(batch.data() + max_timestamp_at, max_timestamp_ms);
-  store_be(batch.data() + crc_at, batch_crc(batch));
+  store_be(batch.data() + attributes_offset, attributes);
+  store_be(batch.data() + max_timestamp_offset, max_timestamp_ms);
+  store_be(batch.data() + crc_offset, batch_crc(batch));
 }
 
 result<std::optional<BatchBytes>, BatchError> BatchCursor::next() {
   const ByteView rest = bytes_.subspan(position_);
   if (rest.size() < batch_overhead_bytes) return std::nullopt;
   const auto length = load_be<int32_t>(rest.data() + 8);
-  if (length < smallest_length)
+  if (length < min_batch_length)
     return fail(error(BatchError::Reason::too_short,
-                      fmt::format("a batch has length {}, but the minimum is {}", length, smallest_length)));
+                      fmt::format("a batch has length {}, but the minimum is {}", length, min_batch_length)));
   if (rest.size() < batch_up_to_magic_bytes) return std::nullopt;
-  const auto magic = load_be<int8_t>(rest.data() + magic_at);
+  const auto magic = load_be<int8_t>(rest.data() + magic_offset);
   if (magic < 0 || magic > 2)
     return fail(error(BatchError::Reason::unknown_magic, fmt::format("a batch has unknown magic {}", magic)));
   const size_t size = static_cast<size_t>(length) + batch_overhead_bytes;
@@ -144,7 +144,7 @@ result<const Record*, BatchError> RecordIterator::next() {
   } else {
     MOLDAU_CHECK(read_record(rest_, record_));
   }
-  if (++read_count_ == header_.count) MOLDAU_CHECK(check_nothing_remains());
+  if (++read_count_ == header_.count) MOLDAU_CHECK(check_no_trailing_bytes());
 
   record_.offset = Offset(wrapping_sum(header_.base_offset.value(), record_.offset_delta));
   record_.timestamp_ms = header_.timestamp_type() == TimestampType::log_append_time
@@ -154,26 +154,26 @@ result<const Record*, BatchError> RecordIterator::next() {
 }
 
 result<void, BatchError> RecordIterator::read_compressed() {
-  constexpr size_t longest_prefix = 5;
-  MOLDAU_TRY(const ByteView front, decompressed_->peek(longest_prefix));
+  constexpr size_t max_prefix_bytes = 5;
+  MOLDAU_TRY(const ByteView front, decompressed_->peek(max_prefix_bytes));
   Reader prefix(front);
   const int32_t length = prefix.varint();
   if (prefix.failed() || length < 0)
     return fail(error(BatchError::Reason::malformed, "the decompressed data ends before the last record"));
   MOLDAU_CHECK(check_record_size(length, max_record_bytes_));
   const size_t size = prefix.position() + static_cast<size_t>(length);
-  MOLDAU_TRY(ByteView whole, decompressed_->peek(size));
-  MOLDAU_CHECK(read_record(whole, record_));
+  MOLDAU_TRY(ByteView record_bytes, decompressed_->peek(size));
+  MOLDAU_CHECK(read_record(record_bytes, record_));
   decompressed_->consume(size);
   return {};
 }
 
-result<void, BatchError> RecordIterator::check_nothing_remains() {
+result<void, BatchError> RecordIterator::check_no_trailing_bytes() {
   if (!decompressed_) {
     if (rest_.empty()) return {};
   } else {
-    MOLDAU_TRY(const bool ends_here, decompressed_->ends_here());
-    if (ends_here) return {};
+    MOLDAU_TRY(const bool at_end, decompressed_->is_exhausted());
+    if (at_end) return {};
   }
   return fail(error(BatchError::Reason::malformed, "the batch has extra bytes after its last record"));
 }

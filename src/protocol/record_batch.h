@@ -79,7 +79,7 @@ void write_batch_header(MutableByteView batch, const RecordBatchHeader& header);
 
 // The CRC-32C of a v2 batch, which covers everything from the attributes on.
 [[nodiscard]] uint32_t batch_crc(ByteView batch);
-[[nodiscard]] bool is_batch_crc_right(ByteView batch);
+[[nodiscard]] bool is_batch_crc_valid(ByteView batch);
 
 // The CRC does not cover these two fields.
 void patch_base_offset(MutableByteView batch, Offset base_offset);
@@ -136,7 +136,7 @@ class RecordIterator {
 
  private:
   [[nodiscard]] result<void, BatchError> read_compressed();
-  [[nodiscard]] result<void, BatchError> check_nothing_remains();
+  [[nodiscard]] result<void, BatchError> check_no_trailing_bytes();
 
   RecordBatchHeader header_;
   ByteView rest_;  // only for uncompressed batches

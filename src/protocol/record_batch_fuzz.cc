@@ -13,16 +13,16 @@ using namespace moldau::protocol;
 
 namespace {
 
-constexpr size_t decompressed_here_max_bytes = 1 << 20;
+constexpr size_t max_fuzz_decompressed_bytes = 1 << 20;
 
 struct Count {
   int32_t records = 0;
-  bool is_whole = false;
+  bool is_complete = false;
 };
 
 Count count_records(ByteView batch) {
-  RecordIterator records(batch, decompressed_here_max_bytes);
-  std::vector<RecordPlace> seen;
+  RecordIterator records(batch, max_fuzz_decompressed_bytes);
+  std::vector<OffsetAndTimestamp> seen;
   Count count;
   while (true) {
     const auto record = records.next();
@@ -32,15 +32,15 @@ Count count_records(ByteView batch) {
     ++count.records;
     for (const RecordHeader& header : (*record)->headers) (void)header;
   }
-  count.is_whole = true;
+  count.is_complete = true;
   // For a complete batch, RecordTimestampIterator must agree. (For a truncated one, it may stop a record earlier
   // because it reads ahead.)
-  RecordPlaces places(batch);
-  for (const RecordPlace& expected : seen) {
-    const auto place = places.next();
-    MOLDAU_ASSERT(place && *place == expected);
+  RecordTimestampIterator timestamps(batch);
+  for (const OffsetAndTimestamp& expected : seen) {
+    const auto entry = timestamps.next();
+    MOLDAU_ASSERT(entry && *entry == expected);
   }
-  const auto end = places.next();
+  const auto end = timestamps.next();
   MOLDAU_ASSERT(end && !*end);
   return count;
 }
@@ -61,10 +61,10 @@ void check_append(ByteView batch, uint8_t choice) {
     return;
   }
   const ByteView written = validated->rewritten ? ByteView(*validated->rewritten) : ByteView(bytes);
-  MOLDAU_ASSERT(is_batch_crc_right(written));
+  MOLDAU_ASSERT(is_batch_crc_valid(written));
   MOLDAU_ASSERT(validated->header.base_offset == Offset(70));
   const Count count = count_records(written);
-  MOLDAU_ASSERT(!count.is_whole || count.records == validated->header.count);
+  MOLDAU_ASSERT(!count.is_complete || count.records == validated->header.count);
 }
 
 }  // namespace
@@ -79,7 +79,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const auto batch = cursor.next();
     if (!batch || !*batch) return 0;
     if ((*batch)->magic < 2) {
-      (void)read_legacy_batch((*batch)->bytes, decompressed_here_max_bytes);
+      (void)read_legacy_batch((*batch)->bytes, max_fuzz_decompressed_bytes);
     } else {
       (void)count_records((*batch)->bytes);
       check_append((*batch)->bytes, data[0]);

@@ -22,7 +22,7 @@ int count_records(ByteView batch) {
   int count = 0;
   while (true) {
     const auto record = records.next();
-    EXPECT_TRUE(record.has_value()) << record.error().what;
+    EXPECT_TRUE(record.has_value()) << record.error().message;
     if (!record || *record == nullptr) return count;
     ++count;
   }
@@ -32,11 +32,11 @@ TEST(RecordBatch, records_round_trip_with_every_codec) {
   for (const Codec codec : all_codecs) {
     SCOPED_TRACE(codec_name(codec));
     const Bytes batch = batch_of({.codec = codec, .base_offset = Offset(70)}, 5, 100'000);
-    EXPECT_TRUE(is_batch_crc_right(batch));
+    EXPECT_TRUE(is_batch_crc_valid(batch));
     RecordIterator records(batch);
     for (int i = 0; i < 5; ++i) {
       const auto record = records.next();
-      ASSERT_TRUE(record.has_value()) << record.error().what;
+      ASSERT_TRUE(record.has_value()) << record.error().message;
       ASSERT_NE(*record, nullptr);
       EXPECT_EQ((*record)->offset, Offset(70 + i));
       EXPECT_EQ((*record)->timestamp_ms, 1000 + i);
@@ -55,10 +55,10 @@ TEST(RecordBatch, records_round_trip_with_every_codec) {
 
 TEST(RecordBatch, the_cursor_stops_before_a_truncated_batch) {
   const Bytes one = batch_of({}, 2, 10);
-  Bytes run = one;
-  run.insert(run.end(), one.begin(), one.end());
-  run.insert(run.end(), one.begin(), one.end() - 1);
-  BatchCursor cursor(run);
+  Bytes batches = one;
+  batches.insert(batches.end(), one.begin(), one.end());
+  batches.insert(batches.end(), one.begin(), one.end() - 1);
+  BatchCursor cursor(batches);
   EXPECT_TRUE(cursor.next()->has_value());
   EXPECT_TRUE(cursor.next()->has_value());
   EXPECT_FALSE(cursor.next()->has_value());
@@ -69,7 +69,7 @@ TEST(RecordBatch, the_crc_does_not_cover_base_offset_and_epoch) {
   Bytes batch = batch_of({}, 3, 10);
   patch_base_offset(batch, Offset(1'000'000));
   patch_leader_epoch(batch, LeaderEpoch(7));
-  EXPECT_TRUE(is_batch_crc_right(batch));
+  EXPECT_TRUE(is_batch_crc_valid(batch));
   EXPECT_EQ(read_batch_header(batch).last_offset(), Offset(1'000'002));
   EXPECT_EQ(read_batch_header(batch).leader_epoch, LeaderEpoch(7));
 }
@@ -77,7 +77,7 @@ TEST(RecordBatch, the_crc_does_not_cover_base_offset_and_epoch) {
 TEST(RecordBatch, patching_the_timestamp_updates_the_crc) {
   Bytes batch = batch_of({}, 3, 10);
   patch_timestamp(batch, TimestampType::log_append_time, 5000);
-  EXPECT_TRUE(is_batch_crc_right(batch));
+  EXPECT_TRUE(is_batch_crc_valid(batch));
   RecordIterator records(batch);
   EXPECT_EQ((*records.next())->timestamp_ms, 5000);
 }
@@ -115,26 +115,26 @@ TEST(RecordTimestampIterator, matches_record_iterator) {
     for (const size_t value_bytes : {size_t{0}, size_t{20}, size_t{100'000}}) {
       const Bytes batch = batch_of({.codec = codec}, 30, value_bytes);
       RecordIterator records(batch);
-      RecordPlaces places(batch);
+      RecordTimestampIterator timestamps(batch);
       while (true) {
         const Record* record = *records.next();
-        const auto place = places.next();
-        ASSERT_TRUE(place) << place.error().what;
-        ASSERT_EQ(place->has_value(), record != nullptr);
+        const auto entry = timestamps.next();
+        ASSERT_TRUE(entry) << entry.error().message;
+        ASSERT_EQ(entry->has_value(), record != nullptr);
         if (record == nullptr) break;
-        EXPECT_EQ(**place, (RecordPlace{record->offset, record->timestamp_ms}));
+        EXPECT_EQ(**entry, (OffsetAndTimestamp{record->offset, record->timestamp_ms}));
       }
     }
 }
 
 TEST(RecordTimestampIterator, reports_malformed_records) {
-  Bytes cut = batch_of({.codec = Codec::zstd}, 3, 10);
-  auto header = read_batch_header(cut);
+  Bytes truncated = batch_of({.codec = Codec::zstd}, 3, 10);
+  auto header = read_batch_header(truncated);
   header.count = 4;
-  write_batch_header(cut, header);
-  RecordPlaces places(cut);
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(places.next());
-  EXPECT_EQ(places.next().error().reason, BatchError::Reason::malformed);
+  write_batch_header(truncated, header);
+  RecordTimestampIterator timestamps(truncated);
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(timestamps.next());
+  EXPECT_EQ(timestamps.next().error().reason, BatchError::Reason::malformed);
 }
 
 }  // namespace

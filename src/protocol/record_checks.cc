@@ -11,25 +11,25 @@ namespace moldau::protocol {
 
 namespace {
 
-constexpr size_t record_errors_max = 1000;
+constexpr size_t max_record_errors = 1000;
 
-void add_error(RecordFindings& findings, int32_t index, std::string message) {
-  ++findings.error_count;
-  if (findings.errors.size() < record_errors_max) findings.errors.push_back({index, std::move(message)});
+void add_error(RecordCheckSummary& summary, int32_t index, std::string message) {
+  ++summary.error_count;
+  if (summary.errors.size() < max_record_errors) summary.errors.push_back({index, std::move(message)});
 }
 
 void check_record(const RecordBatchHeader& header, const ValidationSettings& settings, int64_t clock_ms, int32_t index,
-                  int64_t timestamp_ms, const SkimmedRecord& record, RecordFindings& findings) {
-  findings.max_timestamp_ms = std::max(findings.max_timestamp_ms, timestamp_ms);
-  findings.has_offsets_in_order &= record.offset_delta == index;
+                  int64_t timestamp_ms, const SkimmedRecord& record, RecordCheckSummary& summary) {
+  summary.max_timestamp_ms = std::max(summary.max_timestamp_ms, timestamp_ms);
+  summary.has_consecutive_offsets &= record.offset_delta == index;
   if (settings.is_compacted && !record.has_key)
-    return add_error(findings, index, "the record has no key, but the topic is compacted (cleanup.policy)");
+    return add_error(summary, index, "the record has no key, but the topic is compacted (cleanup.policy)");
   if (settings.timestamp_type == TimestampType::create_time && timestamp_ms != no_timestamp_ms) {
     const int64_t age_ms = wrapping_sum(clock_ms, wrapping_sum(~timestamp_ms, 1));
     const int64_t lead_ms = wrapping_sum(~age_ms, 1);
     if (age_ms <= settings.timestamp_before_max_ms && lead_ms <= settings.timestamp_after_max_ms) return;
-    findings.has_timestamp_error = true;
-    return add_error(findings, index,
+    summary.has_timestamp_error = true;
+    return add_error(summary, index,
                      fmt::format("timestamp {} of the record at offset {} is outside the range [{}, {}] allowed by "
                                  "message.timestamp.before.max.ms = {} and message.timestamp.after.max.ms = {}",
                                  timestamp_ms, wrapping_sum(header.base_offset.value(), record.offset_delta),
@@ -38,8 +38,8 @@ void check_record(const RecordBatchHeader& header, const ValidationSettings& set
                                  settings.timestamp_before_max_ms, settings.timestamp_after_max_ms));
   }
   if (header.timestamp_type() == TimestampType::log_append_time) {
-    findings.has_timestamp_error = true;
-    add_error(findings, index, "a producer may not set the timestamp type to LogAppendTime");
+    summary.has_timestamp_error = true;
+    add_error(summary, index, "a producer may not set the timestamp type to LogAppendTime");
   }
 }
 
@@ -50,7 +50,7 @@ int64_t timestamp_of(const RecordBatchHeader& header, const SkimmedRecord& recor
 }
 
 // Re-parses a batch that failed the fast scan, to get a precise error.
-BatchError find_fault(ByteView batch) {
+BatchError diagnose_malformed_batch(ByteView batch) {
   RecordIterator records(batch);
   while (true) {
     auto record = records.next();
@@ -59,56 +59,56 @@ BatchError find_fault(ByteView batch) {
   }
 }
 
-result<RecordFindings, BatchError> check_uncompressed(ByteView batch, const ValidationSettings& settings,
-                                                      int64_t clock_ms) {
-  RecordFindings findings;
+result<RecordCheckSummary, BatchError> check_uncompressed(ByteView batch, const ValidationSettings& settings,
+                                                          int64_t clock_ms) {
+  RecordCheckSummary summary;
   const RecordBatchHeader header = read_batch_header(batch);
-  if (header.count < 0) return fail(find_fault(batch));
+  if (header.count < 0) return fail(diagnose_malformed_batch(batch));
   ByteView rest = batch.subspan(record_batch_header_bytes);
   for (int32_t index = 0; index < header.count; ++index) {
     const auto record = skim_record(rest);
-    if (!record) return fail(find_fault(batch));
-    check_record(header, settings, clock_ms, index, timestamp_of(header, *record), *record, findings);
+    if (!record) return fail(diagnose_malformed_batch(batch));
+    check_record(header, settings, clock_ms, index, timestamp_of(header, *record), *record, summary);
   }
-  if (!rest.empty()) return fail(find_fault(batch));
-  return findings;
+  if (!rest.empty()) return fail(diagnose_malformed_batch(batch));
+  return summary;
 }
 
 }  // namespace
 
 // For compressed batches, skips keys, values and headers in the stream, so that it never holds a whole record.
-result<RecordFindings, BatchError> check_records(ByteView batch, Codec codec, const ValidationSettings& settings,
-                                                 int64_t clock_ms, size_t decompressed_bound_bytes) {
+result<RecordCheckSummary, BatchError> check_records(ByteView batch, Codec codec, const ValidationSettings& settings,
+                                                     int64_t clock_ms, size_t decompressed_bound_bytes) {
   if (codec == Codec::none) return check_uncompressed(batch, settings, clock_ms);
-  RecordFindings findings;
+  RecordCheckSummary summary;
   const RecordBatchHeader header = read_batch_header(batch);
   DecompressedBytes bytes(codec, batch.subspan(record_batch_header_bytes), decompressed_bound_bytes,
                           settings.batch_memory_bytes);
   for (int32_t index = 0; index < header.count; ++index) {
     MOLDAU_TRY(const SkimmedRecord record, skim_record(bytes, settings.max_decompressed_message_bytes));
-    check_record(header, settings, clock_ms, index, timestamp_of(header, record), record, findings);
+    check_record(header, settings, clock_ms, index, timestamp_of(header, record), record, summary);
   }
-  MOLDAU_TRY(const bool ends_here, bytes.ends_here());
-  if (!ends_here)
+  MOLDAU_TRY(const bool at_end, bytes.is_exhausted());
+  if (!at_end)
     return fail(BatchError{BatchError::Reason::malformed, "the batch has extra bytes after its last record"});
-  return findings;
+  return summary;
 }
 
-result<RecordFindings, BatchError> check_and_copy_records(ByteView batch, const ValidationSettings& settings,
-                                                          int64_t clock_ms, size_t decompressed_bound_bytes,
-                                                          size_t copied_max_bytes, BatchBuilder& into) {
-  RecordFindings findings;
+result<RecordCheckSummary, BatchError> check_and_copy_records(ByteView batch, const ValidationSettings& settings,
+                                                              int64_t clock_ms, size_t decompressed_bound_bytes,
+                                                              size_t max_copied_bytes, BatchBuilder& builder) {
+  RecordCheckSummary summary;
   RecordIterator records(batch, decompressed_bound_bytes, settings.max_decompressed_message_bytes);
   const RecordBatchHeader& header = records.header();
   for (int32_t index = 0;; ++index) {
     MOLDAU_TRY(const Record* record, records.next());
-    if (record == nullptr) return findings;
-    const SkimmedRecord seen{record->timestamp_delta, record->offset_delta, record->key.has_value()};
-    check_record(header, settings, clock_ms, index, record->timestamp_ms, seen, findings);
-    if (findings.error_count > 0 || into.uncompressed_size_bytes() > copied_max_bytes) continue;
+    if (record == nullptr) return summary;
+    const SkimmedRecord skimmed{record->timestamp_delta, record->offset_delta, record->key.has_value()};
+    check_record(header, settings, clock_ms, index, record->timestamp_ms, skimmed, summary);
+    if (summary.error_count > 0 || builder.uncompressed_size_bytes() > max_copied_bytes) continue;
     Record renumbered = *record;
-    renumbered.offset = into.next_offset();
-    into.copy(renumbered);
+    renumbered.offset = builder.next_offset();
+    builder.copy(renumbered);
   }
 }
 

@@ -12,9 +12,9 @@
 namespace moldau::protocol {
 
 // The results of checking all records.
-struct RecordFindings {
+struct RecordCheckSummary {
   int64_t max_timestamp_ms = no_timestamp_ms;
-  bool has_offsets_in_order = true;  // whether the offset deltas are 0, 1, 2, ...
+  bool has_consecutive_offsets = true;  // whether the offset deltas are 0, 1, 2, ...
   bool has_timestamp_error = false;
   size_t error_count = 0;
   std::vector<RecordError> errors;  // capped, to bound the response to a malicious batch
@@ -22,16 +22,14 @@ struct RecordFindings {
 
 // Checks each record without storing it. Fails if a record is malformed, and with `too_large` if a compressed batch
 // decompresses to more than `decompressed_bound_bytes`.
-[[nodiscard]] result<RecordFindings, BatchError> check_records(ByteView batch, Codec codec,
-                                                               const ValidationSettings& settings, int64_t clock_ms,
-                                                               size_t decompressed_bound_bytes);
+[[nodiscard]] result<RecordCheckSummary, BatchError> check_records(ByteView batch, Codec codec,
+                                                                   const ValidationSettings& settings, int64_t clock_ms,
+                                                                   size_t decompressed_bound_bytes);
 
 // Like check_records, but also copies the records to `builder`, until one is rejected or `builder` exceeds
 // `max_copied_bytes`.
-[[nodiscard]] result<RecordFindings, BatchError> check_and_copy_records(ByteView batch,
-                                                                        const ValidationSettings& settings,
-                                                                        int64_t clock_ms,
-                                                                        size_t decompressed_bound_bytes,
-                                                                        size_t copied_max_bytes, BatchBuilder& into);
+[[nodiscard]] result<RecordCheckSummary, BatchError> check_and_copy_records(
+    ByteView batch, const ValidationSettings& settings, int64_t clock_ms, size_t decompressed_bound_bytes,
+    size_t max_copied_bytes, BatchBuilder& builder);
 
 }  // namespace moldau::protocol

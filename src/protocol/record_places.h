@@ -9,28 +9,28 @@
 
 namespace moldau::protocol {
 
-struct RecordPlace {
+struct OffsetAndTimestamp {
   Offset offset;
   int64_t timestamp_ms = 0;
-  friend bool operator==(const RecordPlace&, const RecordPlace&) = default;
+  friend bool operator==(const OffsetAndTimestamp&, const OffsetAndTimestamp&) = default;
 };
 
-class RecordPlaces {
+class RecordTimestampIterator {
  public:
   // `batch` must have a complete header and outlive this object.
-  explicit RecordPlaces(ByteView batch);
-  ~RecordPlaces();
-  RecordPlaces(const RecordPlaces&) = delete;
+  explicit RecordTimestampIterator(ByteView batch);
+  ~RecordTimestampIterator();
+  RecordTimestampIterator(const RecordTimestampIterator&) = delete;
 
   // Returns null after the last record.
-  [[nodiscard]] result<std::optional<RecordPlace>, BatchError> next();
+  [[nodiscard]] result<std::optional<OffsetAndTimestamp>, BatchError> next();
   [[nodiscard]] const RecordBatchHeader& header() const { return header_; }
 
  private:
-  [[nodiscard]] result<std::optional<RecordPlace>, BatchError> next_compressed();
+  [[nodiscard]] result<std::optional<OffsetAndTimestamp>, BatchError> next_compressed();
 
   RecordBatchHeader header_;
-  RecordIterator plain_;  // reads uncompressed batches, which need no buffer
+  RecordIterator uncompressed_;  // reads uncompressed batches, which need no buffer
   std::unique_ptr<class DecompressedBytes> decompressed_;
   int32_t read_count_ = 0;
 };

@@ -10,13 +10,13 @@
 
 namespace moldau::protocol {
 
-// Owns a T, which is not reset between uses. T::is_worth_keeping() bounds the memory that a thread retains.
+// Owns a T, which is not reset between uses. T::should_retain() bounds the memory that a thread retains.
 template <class T>
 class Recycled {
  public:
   Recycled() : object_(spare() ? std::move(spare()) : std::make_unique<T>()) {}
   ~Recycled() {
-    if (object_ && object_->is_worth_keeping()) spare() = std::move(object_);
+    if (object_ && object_->should_retain()) spare() = std::move(object_);
   }
   Recycled(Recycled&&) noexcept = default;
   Recycled& operator=(Recycled&&) noexcept = default;
@@ -46,7 +46,7 @@ class ScratchBuffer {
     }
     return {bytes_.get(), size};
   }
-  [[nodiscard]] bool is_worth_keeping() const { return capacity_ <= max_retained_bytes; }
+  [[nodiscard]] bool should_retain() const { return capacity_ <= max_retained_bytes; }
 
  private:
   std::unique_ptr<std::byte[]> bytes_;

@@ -4,7 +4,7 @@
 
 namespace moldau::protocol {
 
-ErrorCode ResponseBudget::take(size_t bytes, size_t indivisible_bytes) {
+ErrorCode ResponseBudget::reserve(size_t bytes, size_t indivisible_bytes) {
   if (indivisible_bytes > pool_.limit_bytes) {
     if (!is_exhausted_.exchange(true))
       log_warning(

@@ -50,9 +50,9 @@ class ResponseBudget {
 
   // Reserves memory for a part that a client can request separately, such as one group. Returns NONE, `too_large` if
   // the part can never fit, or `retry_later`. After an error, all further parts get `retry_later`.
-  [[nodiscard]] ErrorCode take_part(size_t bytes) { return take(bytes, bytes); }
+  [[nodiscard]] ErrorCode reserve_part(size_t bytes) { return reserve(bytes, bytes); }
   // Like reserve_part(), for an entry of a list that must fit in its entirety.
-  [[nodiscard]] ErrorCode take_entry(size_t bytes) { return take(bytes, bytes_ + bytes); }
+  [[nodiscard]] ErrorCode reserve_entry(size_t bytes) { return reserve(bytes, bytes_ + bytes); }
   [[nodiscard]] static const char* explain(ErrorCode error);
 
   // Measures a part while it is built. Without a budget, everything fits.
@@ -65,13 +65,13 @@ class ResponseBudget {
       return budget_ != nullptr && (budget_->is_exhausted_ || bytes_ > budget_->pool_.limit_bytes);
     }
     // Like reserve_part(). Call only once.
-    [[nodiscard]] ErrorCode take() { return budget_ == nullptr ? ErrorCode::none : budget_->take_part(bytes_); }
+    [[nodiscard]] ErrorCode reserve() { return budget_ == nullptr ? ErrorCode::none : budget_->reserve_part(bytes_); }
     // Returns the description of a group if it fits, and otherwise only its id and the error.
     template <class Group>
-    [[nodiscard]] Group finish(Group described) {
-      const ErrorCode error = take();
-      if (error == ErrorCode::none) return described;
-      return {.error_code = error, .error_message = explain(error), .group_id = std::move(described.group_id)};
+    [[nodiscard]] Group finish(Group description) {
+      const ErrorCode error = reserve();
+      if (error == ErrorCode::none) return description;
+      return {.error_code = error, .error_message = explain(error), .group_id = std::move(description.group_id)};
     }
 
    private:
@@ -80,7 +80,7 @@ class ResponseBudget {
   };
 
  private:
-  [[nodiscard]] ErrorCode take(size_t bytes, size_t indivisible_bytes);
+  [[nodiscard]] ErrorCode reserve(size_t bytes, size_t indivisible_bytes);
 
   ResponsePool& pool_;
   std::atomic<size_t> bytes_{0};

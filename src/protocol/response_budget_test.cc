@@ -19,15 +19,15 @@ TEST(ResponseBudget, distinguishes_too_large_from_retriable) {
   ResponsePool pool{100'000};
   {
     ResponseBudget first(pool);
-    EXPECT_EQ(first.take_part(100'000), ErrorCode::none);
-    EXPECT_EQ(ResponseBudget(pool).take_part(60'000), ResponseBudget::retry_later);
-    EXPECT_EQ(ResponseBudget(pool).take_part(100'001), ResponseBudget::too_large);
-    EXPECT_EQ(ResponseBudget(pool).take_part(ResponseBudget::allowance_bytes), ErrorCode::none);
-    EXPECT_EQ(first.take_part(1), ResponseBudget::retry_later);
+    EXPECT_EQ(first.reserve_part(100'000), ErrorCode::none);
+    EXPECT_EQ(ResponseBudget(pool).reserve_part(60'000), ResponseBudget::retry_later);
+    EXPECT_EQ(ResponseBudget(pool).reserve_part(100'001), ResponseBudget::too_large);
+    EXPECT_EQ(ResponseBudget(pool).reserve_part(ResponseBudget::allowance_bytes), ErrorCode::none);
+    EXPECT_EQ(first.reserve_part(1), ResponseBudget::retry_later);
   }
   ResponseBudget list(pool);
-  EXPECT_EQ(list.take_entry(60'000), ErrorCode::none);
-  EXPECT_EQ(list.take_entry(60'000), ResponseBudget::too_large);
+  EXPECT_EQ(list.reserve_entry(60'000), ErrorCode::none);
+  EXPECT_EQ(list.reserve_entry(60'000), ResponseBudget::too_large);
 }
 
 }  // namespace

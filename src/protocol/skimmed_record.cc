@@ -13,7 +13,7 @@ namespace {
 // The rest of a record, read field by field from the stream. Stops at the first error.
 class RecordBody {
  public:
-  RecordBody(DecompressedBytes& bytes, size_t size) : bytes_(bytes), left_(size) {}
+  RecordBody(DecompressedBytes& bytes, size_t size) : bytes_(bytes), remaining_(size) {}
 
   int64_t varlong() {
     return number([](Reader& in) { return in.varlong(); });
@@ -23,13 +23,13 @@ class RecordBody {
   }
   void skip(size_t count) {
     if (error_) return;
-    if (count > left_) return stop("a record's fields exceed its length");
-    left_ -= count;
+    if (count > remaining_) return set_error("a record's fields exceed its length");
+    remaining_ -= count;
     auto skipped = bytes_.skip(count);
     if (!skipped) {
       error_ = std::move(skipped.error());
     } else if (!*skipped) {
-      stop("the decompressed data ends inside a record");
+      set_error("the decompressed data ends inside a record");
     }
   }
   // Skips a length-prefixed field. Returns false if it is null.
@@ -38,42 +38,42 @@ class RecordBody {
     if (length >= 0) skip(static_cast<size_t>(length));
     return length >= 0;
   }
-  void stop(std::string_view what) {
-    if (!error_) error_ = BatchError{BatchError::Reason::malformed, std::string(what)};
+  void set_error(std::string_view message) {
+    if (!error_) error_ = BatchError{BatchError::Reason::malformed, std::string(message)};
   }
-  [[nodiscard]] bool has_stopped() const { return error_.has_value(); }
+  [[nodiscard]] bool failed() const { return error_.has_value(); }
   [[nodiscard]] const BatchError& error() const { return *error_; }
-  [[nodiscard]] size_t left() const { return left_; }
+  [[nodiscard]] size_t remaining() const { return remaining_; }
 
  private:
   template <class Read>
   auto number(Read read) -> decltype(read(std::declval<Reader&>())) {
-    constexpr size_t longest_number = 10;
+    constexpr size_t max_varlong_bytes = 10;
     if (error_) return 0;
-    auto front = bytes_.peek(std::min(left_, longest_number));
+    auto front = bytes_.peek(std::min(remaining_, max_varlong_bytes));
     if (!front) {
       error_ = std::move(front.error());
       return 0;
     }
-    Reader in(front->first(std::min(left_, front->size())));
+    Reader in(front->first(std::min(remaining_, front->size())));
     const auto value = read(in);
     if (in.failed()) {
-      stop("a record's fields exceed its length");
+      set_error("a record's fields exceed its length");
       return 0;
     }
     bytes_.consume(in.position());
-    left_ -= in.position();
+    remaining_ -= in.position();
     return value;
   }
 
   DecompressedBytes& bytes_;
-  size_t left_;
+  size_t remaining_;
   std::optional<BatchError> error_;
 };
 
-result<size_t, BatchError> take_length(DecompressedBytes& bytes, int32_t max_record_bytes) {
-  constexpr size_t longest_length = 5;
-  MOLDAU_TRY(const ByteView front, bytes.peek(longest_length));
+result<size_t, BatchError> read_record_length(DecompressedBytes& bytes, int32_t max_record_bytes) {
+  constexpr size_t max_varint_bytes = 5;
+  MOLDAU_TRY(const ByteView front, bytes.peek(max_varint_bytes));
   Reader in(front);
   const int32_t length = in.varint();
   if (in.failed() || length < 0)
@@ -84,30 +84,30 @@ result<size_t, BatchError> take_length(DecompressedBytes& bytes, int32_t max_rec
 }
 
 // Reads contiguous bytes with as few branches as possible. The first read past the end is a permanent error.
-class PlainBytes {
+class ByteScanner {
  public:
-  explicit PlainBytes(ByteView bytes) : begin_(bytes.data()), at_(begin_), end_(begin_ + bytes.size()) {}
+  explicit ByteScanner(ByteView bytes) : begin_(bytes.data()), cursor_(begin_), end_(begin_ + bytes.size()) {}
 
   // Reads a varint of at most `max_bytes` bytes: 5 for 32-bit values, 10 for 64-bit values.
   template <int max_bytes>
   int64_t zigzag() {
     uint64_t raw = 0;
-    for (int i = 0; i < max_bytes && at_ != end_; ++i) {
-      const auto byte = std::to_integer<uint64_t>(*at_++);
+    for (int i = 0; i < max_bytes && cursor_ != end_; ++i) {
+      const auto byte = std::to_integer<uint64_t>(*cursor_++);
       raw |= (byte & 0x7f) << (7 * i);
       if (byte < 0x80) {
         if constexpr (max_bytes == 5) raw &= 0xffffffff;
         return static_cast<int64_t>((raw >> 1) ^ (uint64_t{0} - (raw & 1)));
       }
     }
-    is_broken_ = true;
+    failed_ = true;
     return 0;
   }
   void skip(size_t count) {
-    if (count > left()) {
-      is_broken_ = true;
+    if (count > remaining()) {
+      failed_ = true;
     } else {
-      at_ += count;
+      cursor_ += count;
     }
   }
   bool skip_nullable() {
@@ -116,29 +116,29 @@ class PlainBytes {
     return length >= 0;
   }
   // Limits reading to the next `count` bytes. Returns false if there are fewer.
-  bool end_after(size_t count) {
-    if (count > left()) return false;
-    end_ = at_ + count;
+  bool limit_to(size_t count) {
+    if (count > remaining()) return false;
+    end_ = cursor_ + count;
     return true;
   }
-  [[nodiscard]] bool is_broken() const { return is_broken_; }
-  [[nodiscard]] size_t left() const { return static_cast<size_t>(end_ - at_); }
-  [[nodiscard]] size_t position() const { return static_cast<size_t>(at_ - begin_); }
+  [[nodiscard]] bool failed() const { return failed_; }
+  [[nodiscard]] size_t remaining() const { return static_cast<size_t>(end_ - cursor_); }
+  [[nodiscard]] size_t position() const { return static_cast<size_t>(cursor_ - begin_); }
 
  private:
   const std::byte* begin_;
-  const std::byte* at_;
+  const std::byte* cursor_;
   const std::byte* end_;
-  bool is_broken_ = false;
+  bool failed_ = false;
 };
 
 }  // namespace
 
 std::optional<SkimmedRecord> skim_record(ByteView& rest) {
-  PlainBytes bytes(rest);
+  ByteScanner bytes(rest);
   const auto length = static_cast<int32_t>(bytes.zigzag<5>());
-  if (length < 0 || bytes.is_broken()) return std::nullopt;
-  if (!bytes.end_after(static_cast<size_t>(length))) return std::nullopt;
+  if (length < 0 || bytes.failed()) return std::nullopt;
+  if (!bytes.limit_to(static_cast<size_t>(length))) return std::nullopt;
   SkimmedRecord record;
   bytes.skip(1);  // attributes
   record.timestamp_delta = bytes.zigzag<10>();
@@ -147,11 +147,11 @@ std::optional<SkimmedRecord> skim_record(ByteView& rest) {
   bytes.skip_nullable();
   const auto header_count = static_cast<int32_t>(bytes.zigzag<5>());
   if (header_count < 0) return std::nullopt;
-  for (int32_t i = 0; i < header_count && !bytes.is_broken(); ++i) {
+  for (int32_t i = 0; i < header_count && !bytes.failed(); ++i) {
     if (!bytes.skip_nullable()) return std::nullopt;
     bytes.skip_nullable();
   }
-  if (bytes.is_broken() || bytes.left() != 0) return std::nullopt;
+  if (bytes.failed() || bytes.remaining() != 0) return std::nullopt;
   rest = rest.subspan(bytes.position());
   return record;
 }
@@ -161,12 +161,12 @@ result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t 
   MOLDAU_TRY(const ByteView window, bytes.peek(1));
   const ByteView allowed = window.first(std::min(window.size(), static_cast<size_t>(std::max(max_record_bytes, 0))));
   ByteView rest = allowed;
-  if (const auto whole = skim_record(rest)) {
+  if (const auto skimmed = skim_record(rest)) {
     bytes.consume(allowed.size() - rest.size());
-    return *whole;
+    return *skimmed;
   }
 
-  MOLDAU_TRY(const size_t length, take_length(bytes, max_record_bytes));
+  MOLDAU_TRY(const size_t length, read_record_length(bytes, max_record_bytes));
   RecordBody body(bytes, length);
   SkimmedRecord record;
   body.skip(1);  // attributes
@@ -175,13 +175,13 @@ result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t 
   record.has_key = body.skip_nullable();
   body.skip_nullable();
   const int32_t header_count = body.varint();
-  if (header_count < 0) body.stop("a record has a negative number of headers");
-  for (int32_t i = 0; i < header_count && !body.has_stopped(); ++i) {
-    if (!body.skip_nullable()) body.stop("a record has a header without a key");
+  if (header_count < 0) body.set_error("a record has a negative number of headers");
+  for (int32_t i = 0; i < header_count && !body.failed(); ++i) {
+    if (!body.skip_nullable()) body.set_error("a record has a header without a key");
     body.skip_nullable();
   }
-  if (body.left() != 0) body.stop("a record is longer than its fields");
-  if (body.has_stopped()) return fail(BatchError(body.error()));
+  if (body.remaining() != 0) body.set_error("a record is longer than its fields");
+  if (body.failed()) return fail(BatchError(body.error()));
   return record;
 }
 

@@ -29,23 +29,23 @@ size_t java_length(std::string_view utf8) {
 }  // namespace
 
 std::optional<std::string> invalid_topic_name(std::string_view name) {
-  constexpr std::string_view begin = "Topic name is invalid: ";
-  if (name.empty()) return fmt::format("{}the empty string is not allowed", begin);
-  if (name == "." || name == "..") return fmt::format("{}'{}' is not allowed", begin, name);
+  constexpr std::string_view prefix = "Topic name is invalid: ";
+  if (name.empty()) return fmt::format("{}the empty string is not allowed", prefix);
+  if (name == "." || name == "..") return fmt::format("{}'{}' is not allowed", prefix, name);
   if (java_length(name) > topic_name_max_length)
-    return fmt::format("{}the length of '{}' is longer than the max allowed length {}", begin, name,
+    return fmt::format("{}the length of '{}' is longer than the max allowed length {}", prefix, name,
                        topic_name_max_length);
   if (!std::ranges::all_of(name, is_allowed))
-    return fmt::format("{}'{}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'", begin,
-                       name);
+    return fmt::format("{}'{}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
+                       prefix, name);
   return std::nullopt;
 }
 
 bool has_collision_characters(std::string_view name) { return name.find_first_of("._") != std::string_view::npos; }
 
 bool do_topic_names_collide(std::string_view a, std::string_view b) {
-  const auto unified = [](char c) { return c == '.' ? '_' : c; };
-  return std::ranges::equal(a, b, {}, unified, unified);
+  const auto normalize = [](char c) { return c == '.' ? '_' : c; };
+  return std::ranges::equal(a, b, {}, normalize, normalize);
 }
 
 bool is_internal_topic(std::string_view name) {

@@ -15,7 +15,7 @@ namespace moldau::quorum {
 
 using protocol::ErrorCode;
 using runtime::task;
-using Done = result<void, std::string>;
+using Status = result<void, std::string>;
 
 ActiveController::ActiveController(MetadataState& state, raft::Quorum& quorum,
                                    const controller::ControllerOptions& options, metadata::MetadataRecords bootstrap,
@@ -27,26 +27,26 @@ ActiveController::ActiveController(MetadataState& state, raft::Quorum& quorum,
       environment_(environment),
       followers_(state.log(), quorum, options.cluster_id, environment, [this] { progress_.notify_all(); }),
       broker_watch_(environment, options.node_id, [this] {
-        if (is_active_) background_.spawn(take_lost_brokers_and_fence());
+        if (is_active_) background_.spawn(handle_broker_failures());
       }) {}
 
 void ActiveController::assert_on_own_shard() const {
   MOLDAU_ASSERT(runtime::Shard::current_or_null() == &environment_.quorum_shard());
 }
 
-bool ActiveController::leads(LeaderEpoch epoch) const {
+bool ActiveController::is_leader_in(LeaderEpoch epoch) const {
   return quorum_.elections().role() == raft::Elections::Role::leader && quorum_.epoch() == epoch && !has_failed_;
 }
 
 // --- leadership ---
 
-task<Done> ActiveController::lead() {
+task<Status> ActiveController::lead() {
   assert_on_own_shard();
-  const runtime::Mutex::Held held = co_await changing_.lock();
+  const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
   const LeaderEpoch epoch = quorum_.epoch();
-  const ErrorCode begun = co_await write([this] { return quorum_.begin_epoch(wall_clock_ms()); });
-  if (begun == ErrorCode::kafka_storage_error) co_return fail(std::string("the metadata log cannot be written"));
-  if (begun != ErrorCode::none) co_return Done{};
+  const ErrorCode begin_error = co_await write([this] { return quorum_.begin_epoch(wall_clock_ms()); });
+  if (begin_error == ErrorCode::kafka_storage_error) co_return fail(std::string("the metadata log cannot be written"));
+  if (begin_error != ErrorCode::none) co_return Status{};
   controller::Controller& controller = state_.controller();
   controller.set_kraft_version(quorum_.kraft_version());
   const metadata::MetadataRecords records =
@@ -56,12 +56,12 @@ task<Done> ActiveController::lead() {
       co_return fail(std::string("the metadata log cannot be written"));
     (void)co_await await_commit(epoch, quorum_.history().end());
   }
-  if (!leads(epoch)) co_return Done{};
+  if (!is_leader_in(epoch)) co_return Status{};
   is_active_ = true;
-  task<void> fencing = take_lost_brokers_and_fence();  // a broker often fails with the previous active controller
+  task<void> fencing = handle_broker_failures();  // a broker often fails with the previous active controller
   if (!MOLDAU_MUTANT("predecessor-fenced-late")) background_.spawn(std::move(fencing));
-  begin_work();
-  co_return Done{};
+  start_periodic_work();
+  co_return Status{};
 }
 
 task<void> ActiveController::step_down() {
@@ -74,35 +74,35 @@ task<void> ActiveController::step_down() {
 
 // --- changes ---
 
-task<ErrorCode> ActiveController::write(const MakeBatch& make) {
+task<ErrorCode> ActiveController::write(const MakeBatch& make_batch) {
   const LeaderEpoch epoch = quorum_.epoch();
-  const ErrorCode error = co_await append(epoch, make);
+  const ErrorCode error = co_await append(epoch, make_batch);
   co_return error == ErrorCode::none ? co_await await_commit(epoch, quorum_.history().end()) : error;
 }
 
-task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make) {
+task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make_batch) {
   {
-    const runtime::Mutex::Held held = co_await state_.changing().lock();
+    const runtime::Mutex::Guard guard = co_await state_.log_mutex().lock();
     if (has_failed_) co_return ErrorCode::kafka_storage_error;
-    if (!leads(epoch)) co_return ErrorCode::not_controller;
-    const result<Bytes, std::string> batch = make();
+    if (!is_leader_in(epoch)) co_return ErrorCode::not_controller;
+    const result<Bytes, std::string> batch = make_batch();
     if (!batch) {
       log_warning("cannot append to the metadata log: {}", batch.error());
       co_return ErrorCode::kafka_storage_error;
     }
     const Offset end = quorum_.history().end();
     if (const auto appended = co_await state_.append(*batch, epoch, true); !appended) {
-      has_failed_ = !appended.error().is_undone;
+      has_failed_ = !appended.error().is_retriable;
       if (has_failed_)
         log_error("the metadata log is read-only until the node is restarted: {}", appended.error().message);
       else
         log_warning("cannot append to the metadata log: {}", appended.error().message);
-      if (!has_failed_) quorum_.forget_unflushed();
+      if (!has_failed_) quorum_.discard_unflushed();
       co_return ErrorCode::kafka_storage_error;
     }
-    const Done replayed = state_.replay_all();
+    const Status replayed = state_.replay_all();
     MOLDAU_ASSERT_MSG(replayed.has_value(), "the controller generated a record that it cannot replay");
-    if (leads(epoch)) quorum_.flushed(end);
+    if (is_leader_in(epoch)) quorum_.on_flush(end);
   }
   followers_.wake();
   co_return ErrorCode::none;
@@ -110,29 +110,31 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make) {
 
 task<ErrorCode> ActiveController::await_commit(LeaderEpoch epoch, Offset end) {
   ++awaiting_commit_;
-  while (leads(epoch) && quorum_.high_watermark() < end) co_await progress_.wait();
+  while (is_leader_in(epoch) && quorum_.high_watermark() < end) co_await progress_.wait();
   if (--awaiting_commit_ == 0 && has_failed_) progress_.notify_all();  // for stop()
-  if (!leads(epoch)) co_return ErrorCode::not_controller;
-  const Done committed = state_.commit(quorum_.high_watermark());
+  if (!is_leader_in(epoch)) co_return ErrorCode::not_controller;
+  const Status committed = state_.commit(quorum_.high_watermark());
   MOLDAU_ASSERT_MSG(committed.has_value(), "cannot commit a record that the controller has already replayed");
   co_return ErrorCode::none;
 }
 
-task<void> ActiveController::commit_later(LeaderEpoch epoch, Offset end) { (void)co_await await_commit(epoch, end); }
+task<void> ActiveController::commit_in_background(LeaderEpoch epoch, Offset end) {
+  (void)co_await await_commit(epoch, end);
+}
 
 // Logs partition leader elections, especially those that may lose data.
 static void log_elections(const metadata::MetadataRecords& records) {
-  size_t led = 0;
+  size_t elected = 0;
   size_t leaderless = 0;
   size_t unclean = 0;
   for (const metadata::MetadataRecord& record : records) {
     constexpr int32_t unchanged = -2;
     const auto* change = std::get_if<protocol::PartitionChangeRecord>(&record.message);
     if (change == nullptr || change->leader == unchanged) continue;
-    ++(change->leader == metadata::no_leader ? leaderless : led);
+    ++(change->leader == metadata::no_leader ? leaderless : elected);
     if (change->leader_recovery_state == static_cast<int8_t>(metadata::LeaderRecoveryState::recovering)) ++unclean;
   }
-  if (led > 0) log_info("{} partitions have a new leader", led);
+  if (elected > 0) log_info("{} partitions have a new leader", elected);
   if (leaderless > 0)
     log_warning("{} partitions have no leader: no in-sync or eligible leader replica is running", leaderless);
   if (unclean > 0)
@@ -147,23 +149,24 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, const metadata::Meta
   values.reserve(records.size());
   for (const metadata::MetadataRecord& record : records) values.push_back(metadata::encode_record(record));
   if (std::ranges::any_of(values, &Bytes::empty)) return runtime::ready(ErrorCode::invalid_request);
-  return append(epoch, MakeBatch([this, made = std::move(values)] { return quorum_.append(made, wall_clock_ms()); }));
+  return append(epoch,
+                MakeBatch([this, encoded = std::move(values)] { return quorum_.append(encoded, wall_clock_ms()); }));
 }
 
 // The controller requests a kraft.version upgrade with a FeatureLevelRecord, but the log stores it in control records,
 // along with the voter set (KIP-853). A NoOpRecord replaces the FeatureLevelRecord so that an image with the new level
 // is still published.
 task<ErrorCode> ActiveController::upgrade_kraft_version(metadata::MetadataRecords& records) {
-  const auto asked = std::ranges::find_if(records, [](const metadata::MetadataRecord& record) {
+  const auto upgrade_record = std::ranges::find_if(records, [](const metadata::MetadataRecord& record) {
     const auto* feature = std::get_if<protocol::FeatureLevelRecord>(&record.message);
     return feature != nullptr && feature->name == metadata::kraft_version_feature;
   });
-  if (asked == records.end()) co_return ErrorCode::none;
+  if (upgrade_record == records.end()) co_return ErrorCode::none;
   const ErrorCode error = co_await write([this] { return quorum_.upgrade(wall_clock_ms()); });
   if (error != ErrorCode::none) co_return error;
   quorum_.voters_changed(runtime::Shard::current().now_ms());
   state_.controller().set_kraft_version(quorum_.kraft_version());
-  *asked = {protocol::NoOpRecord{}, 0};
+  *upgrade_record = {protocol::NoOpRecord{}, 0};
   co_return ErrorCode::none;
 }
 
@@ -171,89 +174,91 @@ std::optional<std::string> ActiveController::exceeded_limit(const metadata::Meta
   return quorum::exceeded_limit(records, *state_.image(), options_.node_id, environment_.memory_plan());
 }
 
-task<ErrorCode> ActiveController::change(int16_t version, Until until, const Decide& decide) {
+task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const WriteOperation& operation) {
   assert_on_own_shard();
   ErrorCode error = ErrorCode::none;
   metadata::MetadataRecords records;
   LeaderEpoch epoch{0};
-  Offset rests_on{0};
+  Offset required_end{0};
   {
-    const runtime::Mutex::Held held = co_await changing_.lock();
+    const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
     // Back-to-back large requests must not starve quorum elections.
     if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
-    records = decide(state_.controller(), {.version = version,
-                                           .now_ms = runtime::Shard::current().now_ms(),
-                                           .next_offset = quorum_.history().end(),
-                                           .applied_here = state_.feed().applied_offset(),
-                                           .obstacle_to_kraft_upgrade = quorum_.obstacle_to_upgrade()});
+    records = operation(state_.controller(), {.version = version,
+                                              .now_ms = runtime::Shard::current().now_ms(),
+                                              .next_offset = quorum_.history().end(),
+                                              .local_applied_offset = state_.publisher().applied_offset(),
+                                              .kraft_upgrade_error = quorum_.upgrade_error()});
     // The operation runs even on a standby: it builds the response entries in which the caller sets this error.
     if (!is_active_) co_return ErrorCode::not_controller;
     epoch = quorum_.epoch();
     error = co_await upgrade_kraft_version(records);
     if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);
-    rests_on = quorum_.history().end();
+    required_end = quorum_.history().end();
   }
   // The lock is released, so the next operation can run while this one commits.
-  if (error == ErrorCode::none) error = co_await await_commit(epoch, rests_on);
+  if (error == ErrorCode::none) error = co_await await_commit(epoch, required_end);
   if (error == ErrorCode::none) log_elections(records);
-  if (until == Until::shown_here) co_await state_.feed().all_shown();
-  if (until == Until::applied_here) co_await state_.feed().all_applied();
+  if (until == WaitUntil::visible_locally) co_await state_.publisher().wait_until_visible();
+  if (until == WaitUntil::applied_locally) co_await state_.publisher().wait_until_applied();
   constexpr int64_t apply_timeout_us = 1'000'000;
-  if (until == Until::applied_here_or_timeout && error == ErrorCode::none)
-    co_await state_.feed().all_applied(runtime::Shard::current().now_us() + apply_timeout_us);
+  if (until == WaitUntil::applied_locally_or_timeout && error == ErrorCode::none)
+    co_await state_.publisher().wait_until_applied(runtime::Shard::current().now_us() + apply_timeout_us);
   co_return error;
 }
 
-task<result<void, raft::VoterRefusal>> ActiveController::change_voters(DecideVoters decide, bool until_committed) {
+task<result<void, raft::VoterChangeError>> ActiveController::change_voters(VoterSetOperation operation,
+                                                                           bool until_committed) {
   assert_on_own_shard();
-  const runtime::Mutex::Held held = co_await changing_.lock();
-  if (auto obstacle = quorum_.obstacle_to_voter_change()) co_return fail(*std::move(obstacle));
-  MOLDAU_CO_TRY(const std::vector<raft::Voter> next, decide(quorum_.voters()));
-  if (next == quorum_.voters()) co_return result<void, raft::VoterRefusal>{};
-  if (!quorum_.hears_majority_of(next, runtime::Shard::current().now_ms()))
-    co_return fail(
-        raft::VoterRefusal{ErrorCode::request_timed_out,
-                           "A majority of the new voter set is not fetching, so the quorum would become unavailable. "
-                           "Start those voters first, or remove the ones that are permanently lost."});
+  const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
+  if (auto reason = quorum_.voter_change_error()) co_return fail(*std::move(reason));
+  MOLDAU_CO_TRY(const std::vector<raft::Voter> next, operation(quorum_.voters()));
+  if (next == quorum_.voters()) co_return result<void, raft::VoterChangeError>{};
+  if (!quorum_.is_majority_active(next, runtime::Shard::current().now_ms()))
+    co_return fail(raft::VoterChangeError{
+        ErrorCode::request_timed_out,
+        "A majority of the new voter set is not fetching, so the quorum would become unavailable. "
+        "Start those voters first, or remove the ones that are permanently lost."});
   const LeaderEpoch epoch = quorum_.epoch();
   ErrorCode error = co_await append(epoch, [&] { return quorum_.change_voters(next, wall_clock_ms()); });
   const Offset end = quorum_.history().end();
   if (error == ErrorCode::none && until_committed)
     error = co_await await_commit(epoch, end);
   else if (error == ErrorCode::none)
-    background_.spawn(commit_later(epoch, end));
-  if (error == ErrorCode::none) co_return result<void, raft::VoterRefusal>{};
+    background_.spawn(commit_in_background(epoch, end));
+  if (error == ErrorCode::none) co_return result<void, raft::VoterChangeError>{};
   if (error == ErrorCode::not_controller)
-    co_return fail(raft::VoterRefusal{ErrorCode::request_timed_out,
-                                      "A majority of the new voters has not acknowledged the change, but it may still "
-                                      "take effect. Check the voter set before retrying."});
-  co_return fail(raft::VoterRefusal{error, "The metadata log cannot be written."});
+    co_return fail(
+        raft::VoterChangeError{ErrorCode::request_timed_out,
+                               "A majority of the new voters has not acknowledged the change, but it may still "
+                               "take effect. Check the voter set before retrying."});
+  co_return fail(raft::VoterChangeError{error, "The metadata log cannot be written."});
 }
 
 // --- background tasks ---
 
-task<void> ActiveController::take_lost_brokers_and_fence() {
+task<void> ActiveController::handle_broker_failures() {
   for (const auto& [id, broker] : state_.image()->brokers) {
     const BrokerWatch::State state = broker_watch_.state_of(id, broker->epoch);
-    if (state == BrokerWatch::State::lost) state_.controller().lose_broker(id);
-    if (state == BrokerWatch::State::gone) state_.controller().end_broker(id);
+    if (state == BrokerWatch::State::disconnected) state_.controller().on_broker_disconnected(id);
+    if (state == BrokerWatch::State::dead) state_.controller().on_broker_exited(id);
   }
-  return fence_silent_brokers();
+  return fence_expired_brokers();
 }
 
 static task<void> remove_expired_tokens(ActiveController& active, int64_t now_ms) {
-  const ActiveController::Decide decide = [now_ms](const controller::Controller& controller,
-                                                   const controller::RequestContext&) {
+  const ActiveController::WriteOperation operation = [now_ms](const controller::Controller& controller,
+                                                              const controller::RequestContext&) {
     return controller::remove_expired_tokens(*controller.image(), now_ms);
   };
-  (void)co_await active.change(0, Until::committed, decide);
+  (void)co_await active.change(0, WaitUntil::committed, operation);
 }
 
-void ActiveController::begin_work() {
+void ActiveController::start_periodic_work() {
   work_ = std::make_unique<runtime::PeriodicWork>();
   const int64_t check_interval_ms = std::clamp<int64_t>(options_.broker_session_timeout_ms / 8, 1, 1000);
-  work_->every(check_interval_ms, [this] { return fence_silent_brokers(); });
-  work_->every(check_interval_ms, [this] { return fence_cut_off_broker(); });
+  work_->every(check_interval_ms, [this] { return fence_expired_brokers(); });
+  work_->every(check_interval_ms, [this] { return fence_isolated_broker(); });
   missing_voters_ = std::make_shared<const std::vector<int32_t>>();
   work_->every(check_interval_ms, [this, since_ms = runtime::Shard::current().now_ms()] {
     check_voters(since_ms);
@@ -263,32 +268,34 @@ void ActiveController::begin_work() {
                [this] { return elect(&controller::Controller::elect_preferred_leaders); });
   work_->every(options_.unclean_election_interval_ms,
                [this] { return elect(&controller::Controller::elect_unclean_leaders); });
-  work_->every(metadata::node_integer(*options_.config.fixed, "delegation.token.expiry.check.interval.ms"),
+  work_->every(metadata::node_integer(*options_.config.static_config, "delegation.token.expiry.check.interval.ms"),
                [this] { return remove_expired_tokens(*this, wall_clock_ms()); });
 }
 
-task<void> ActiveController::fence_silent_brokers() {
+task<void> ActiveController::fence_expired_brokers() {
   std::optional<int32_t> fenced;
-  const Decide decide = [&fenced](controller::Controller& controller, const controller::RequestContext& context) {
-    auto answer = controller.fence_a_silent_broker(context.now_ms);
-    fenced = answer.response;
-    return std::move(answer.records);
+  const WriteOperation operation = [&fenced](controller::Controller& controller,
+                                             const controller::RequestContext& context) {
+    auto outcome = controller.fence_one_expired_broker(context.now_ms);
+    fenced = outcome.response;
+    return std::move(outcome.records);
   };
-  while (co_await change(0, Until::committed, decide) == ErrorCode::none && fenced)
+  while (co_await change(0, WaitUntil::committed, operation) == ErrorCode::none && fenced)
     log_warning(
         "fenced broker {}: its process has exited, or it has sent no heartbeat for {} ms (broker.session.timeout.ms)",
         *fenced, options_.broker_session_timeout_ms);
 }
 
-task<void> ActiveController::fence_cut_off_broker() {
-  std::optional<controller::CutOffBroker> found;
-  const Decide decide = [&found](controller::Controller& controller, const controller::RequestContext& context) {
-    auto answer = controller.fence_a_cut_off_broker(context.now_ms);
-    found = std::move(answer.response);
-    return std::move(answer.records);
+task<void> ActiveController::fence_isolated_broker() {
+  std::optional<controller::IsolatedBroker> found;
+  const WriteOperation operation = [&found](controller::Controller& controller,
+                                            const controller::RequestContext& context) {
+    auto outcome = controller.fence_one_isolated_broker(context.now_ms);
+    found = std::move(outcome.response);
+    return std::move(outcome.records);
   };
-  if (co_await change(0, Until::committed, decide) != ErrorCode::none) co_return;
-  if (std::exchange(last_cut_off_, found) == found || !found) co_return;
+  if (co_await change(0, WaitUntil::committed, operation) != ErrorCode::none) co_return;
+  if (std::exchange(last_isolated_, found) == found || !found) co_return;
   if (found->is_fenced)
     log_warning("fenced broker {} until the network partition between it and broker {} heals", found->id,
                 fmt::join(found->peers, ", "));
@@ -310,10 +317,9 @@ void ActiveController::check_voters(int64_t active_since_ms) {
 }
 
 task<void> ActiveController::elect(Elections elections) {
-  const Decide decide = [elections](const controller::Controller& controller, const controller::RequestContext&) {
-    return (controller.*elections)();
-  };
-  (void)co_await change(0, Until::committed, decide);
+  const WriteOperation operation = [elections](const controller::Controller& controller,
+                                               const controller::RequestContext&) { return (controller.*elections)(); };
+  (void)co_await change(0, WaitUntil::committed, operation);
 }
 
 task<void> ActiveController::stop() {
@@ -323,7 +329,7 @@ task<void> ActiveController::stop() {
   has_failed_ = true;
   progress_.notify_all();
   co_await background_.join();
-  const runtime::Mutex::Held held = co_await changing_.lock();
+  const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
   while (awaiting_commit_ > 0) co_await progress_.wait();
 }
 

@@ -24,11 +24,11 @@
 namespace moldau::quorum {
 
 // The stage that a change must reach before it completes.
-enum class Until : uint8_t {
+enum class WaitUntil : uint8_t {
   committed,
-  shown_here,
-  applied_here,
-  applied_here_or_timeout,  // for requests from other nodes, which a slow local data disk must not block
+  visible_locally,
+  applied_locally,
+  applied_locally_or_timeout,  // for requests from other nodes, which a slow local data disk must not block
 };
 
 class ActiveController {
@@ -47,21 +47,23 @@ class ActiveController {
   [[nodiscard]] bool is_active() const { return is_active_; }
 
   // Generates the records for a change. Called once, on the quorum shard, with the latest controller state.
-  using Decide = std::function<metadata::MetadataRecords(controller::Controller&, const controller::RequestContext&)>;
+  using WriteOperation =
+      std::function<metadata::MetadataRecords(controller::Controller&, const controller::RequestContext&)>;
   // Returns once the records are committed and, depending on `until`, visible or applied on every local shard. If there
   // are no records, waits for the state that the operation read, so that a response never exposes uncommitted metadata.
   // `version` is the request's API version. Errors: kafka_storage_error if the records could not be written;
   // not_controller if this node is not the leader or loses leadership, in which case the change may still take effect.
-  [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, Until until, const Decide& decide);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, WaitUntil until,
+                                                          const WriteOperation& operation);
   // For use within a WriteOperation; see metadata_limits.h.
   [[nodiscard]] std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& records) const;
 
   // Changes the voter set (KIP-853). `operation` receives the current voters and returns the new voters or an error.
   // Returns once a majority of the new voters has the change or, if `until_committed` is false, once it is flushed
   // locally.
-  using DecideVoters = std::function<raft::ChangedVoters(const std::vector<raft::Voter>&)>;
-  [[nodiscard]] runtime::task<result<void, raft::VoterRefusal>> change_voters(DecideVoters decide,
-                                                                              bool until_committed);
+  using VoterSetOperation = std::function<raft::VoterChangeResult(const std::vector<raft::Voter>&)>;
+  [[nodiscard]] runtime::task<result<void, raft::VoterChangeError>> change_voters(VoterSetOperation operation,
+                                                                                  bool until_committed);
 
   [[nodiscard]] protocol::DescribeQuorumResponse describe(const protocol::DescribeQuorumRequest& request) {
     return quorum_.describe(request, wall_clock_ms());
@@ -78,25 +80,25 @@ class ActiveController {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  using Done = result<void, std::string>;
+  using Status = result<void, std::string>;
 
   void assert_on_own_shard() const;
   [[nodiscard]] int64_t wall_clock_ms() const { return environment_.wall_clock_ms(); }
-  [[nodiscard]] bool leads(LeaderEpoch epoch) const;
+  [[nodiscard]] bool is_leader_in(LeaderEpoch epoch) const;
   // Appends the batch from `make_batch`, and returns once it is committed.
   using MakeBatch = std::function<result<Bytes, std::string>()>;
-  [[nodiscard]] runtime::task<protocol::ErrorCode> write(const MakeBatch& make);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> write(const MakeBatch& make_batch);
   // The first half of write(): flushes the batch locally and makes it visible to the next operation.
-  [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, MakeBatch make);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, MakeBatch make_batch);
   [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, const metadata::MetadataRecords& records);
   // The second half of write(): waits until all records below `end` are committed in this epoch.
   [[nodiscard]] runtime::task<protocol::ErrorCode> await_commit(LeaderEpoch epoch, Offset end);
-  runtime::task<void> commit_later(LeaderEpoch epoch, Offset end);
+  runtime::task<void> commit_in_background(LeaderEpoch epoch, Offset end);
   [[nodiscard]] runtime::task<protocol::ErrorCode> upgrade_kraft_version(metadata::MetadataRecords& records);
-  void begin_work();
-  runtime::task<void> take_lost_brokers_and_fence();
-  [[nodiscard]] runtime::task<void> fence_silent_brokers();
-  [[nodiscard]] runtime::task<void> fence_cut_off_broker();
+  void start_periodic_work();
+  runtime::task<void> handle_broker_failures();
+  [[nodiscard]] runtime::task<void> fence_expired_brokers();
+  [[nodiscard]] runtime::task<void> fence_isolated_broker();
   void check_voters(int64_t active_since_ms);
   using Elections = metadata::MetadataRecords (controller::Controller::*)() const;
   [[nodiscard]] runtime::task<void> elect(Elections elections);
@@ -110,10 +112,10 @@ class ActiveController {
   BrokerWatch broker_watch_;
   std::unique_ptr<runtime::PeriodicWork> work_;  // null unless active
   runtime::Scope background_;
-  runtime::Mutex changing_;                               // serializes operations
-  runtime::Signal progress_;                              // the high watermark advanced or the epoch ended
-  int awaiting_commit_ = 0;                               // number of changes
-  std::optional<controller::CutOffBroker> last_cut_off_;  // avoids duplicate log messages
+  runtime::Mutex operation_mutex_;                           // serializes operations
+  runtime::Signal progress_;                                 // the high watermark advanced or the epoch ended
+  int awaiting_commit_ = 0;                                  // number of changes
+  std::optional<controller::IsolatedBroker> last_isolated_;  // avoids duplicate log messages
   std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;

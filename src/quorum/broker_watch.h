@@ -18,10 +18,10 @@ namespace moldau::quorum {
 class BrokerWatch {
  public:
   enum class State : uint8_t {
-    unknown,    // never reached: from this node, the address may be invalid or resolve to another host
-    connected,  // as of the last check
-    lost,       // the broker closed the connection and may have restarted
-    gone,       // the broker's port also refuses new connections
+    unknown,       // never reached: from this node, the address may be invalid or resolve to another host
+    connected,     // as of the last check
+    disconnected,  // the broker closed the connection and may have restarted
+    dead,          // the broker's port also refuses new connections
   };
 
   // `self` is the local node ID, which is not watched. `on_change` is called when a broker disconnects or is found
@@ -36,25 +36,25 @@ class BrokerWatch {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  struct Watched {
+  struct WatchedBroker {
     int64_t epoch = -1;
     runtime::Address address;
     State state = State::unknown;
     std::unique_ptr<runtime::Connection> connection;
     std::unique_ptr<runtime::Connection> next;  // opened before `connection` is closed
-    bool is_over = false;
+    bool is_canceled = false;
   };
-  runtime::task<void> watch(int32_t id, std::shared_ptr<Watched> broker);
-  runtime::task<void> renew(std::shared_ptr<Watched> broker);
-  void enter(Watched& broker, State state);
-  static void end(Watched& broker);
+  runtime::task<void> watch(int32_t id, std::shared_ptr<WatchedBroker> broker);
+  runtime::task<void> renew(std::shared_ptr<WatchedBroker> broker);
+  void transition_to(WatchedBroker& broker, State state);
+  static void cancel(WatchedBroker& broker);
 
   runtime::Environment& environment_;
   int32_t self_;
   std::function<void()> on_change_;
-  std::map<int32_t, std::shared_ptr<Watched>> brokers_;
-  std::map<int32_t, runtime::Address> reached_;  // the last address at which any incarnation was reached
-  runtime::Signal stop_asked_;
+  std::map<int32_t, std::shared_ptr<WatchedBroker>> brokers_;
+  std::map<int32_t, runtime::Address> last_addresses_;  // the last address at which any incarnation was reached
+  runtime::Signal stop_requested_;
   bool stopping_ = false;
   runtime::Scope background_;
 };

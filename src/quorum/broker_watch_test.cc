@@ -17,10 +17,11 @@ using State = BrokerWatch::State;
 constexpr int64_t second_us = 1'000'000;
 
 task<void> accept_connections(Environment& environment) {
-  std::deque<std::unique_ptr<runtime::Connection>> kept;
-  const auto listener = environment.network().listen(
-      {"broker", 9092},
-      [&kept](std::unique_ptr<runtime::Connection> connection) { kept.push_back(std::move(connection)); });
+  std::deque<std::unique_ptr<runtime::Connection>> connections;
+  const auto listener =
+      environment.network().listen({"broker", 9092}, [&connections](std::unique_ptr<runtime::Connection> connection) {
+        connections.push_back(std::move(connection));
+      });
   EXPECT_TRUE(listener);
   co_await runtime::sleep_ms(3'600'000);
 }
@@ -38,29 +39,29 @@ metadata::MetadataImage image_with(int64_t epoch) {
 
 TEST(BrokerWatch, distinguishes_closed_connection_from_dead_process) {
   runtime::simulated::World world(1);
-  world.wire().faults.off = 0;
+  world.wire().faults.powered_off = 0;
   runtime::simulated::Node& broker = world.add_node("broker");
   world.boot(broker, accept_connections);
   bool done = false;
   world.boot(world.add_node("controller"), [&](Environment& environment) -> task<void> {
-    std::vector<State> seen;
+    std::vector<State> states;
     BrokerWatch* watched = nullptr;
-    BrokerWatch watch(environment, 1, [&] { seen.push_back(watched->state_of(7, 5)); });
+    BrokerWatch watch(environment, 1, [&] { states.push_back(watched->state_of(7, 5)); });
     watched = &watch;
     watch.update(image_with(5));
     co_await runtime::sleep_ms(1000);
     EXPECT_EQ(watch.state_of(7, 5), State::connected);
     world.after(0, [&] { world.wire().break_connections("broker"); });
     co_await runtime::sleep_ms(3000);
-    EXPECT_EQ(seen, std::vector{State::lost});
+    EXPECT_EQ(states, std::vector{State::disconnected});
     EXPECT_EQ(watch.state_of(7, 5), State::connected) << "the process is alive";
     world.after(0, [&] { world.kill(broker); });
     co_await runtime::sleep_ms(1000);
-    EXPECT_EQ(watch.state_of(7, 5), State::gone);
+    EXPECT_EQ(watch.state_of(7, 5), State::dead);
     EXPECT_EQ(watch.state_of(7, 6), State::unknown) << "a different incarnation";
     watch.update(image_with(6));
     co_await runtime::sleep_ms(1000);
-    EXPECT_EQ(watch.state_of(7, 6), State::gone) << "it died before it was reached";
+    EXPECT_EQ(watch.state_of(7, 6), State::dead) << "it died before it was reached";
     co_await watch.stop();
     done = true;
   });
@@ -69,12 +70,12 @@ TEST(BrokerWatch, distinguishes_closed_connection_from_dead_process) {
 
 // Mimics a listener that requires authentication.
 task<void> accept_for_thirty_seconds(Environment& environment) {
-  std::deque<std::shared_ptr<runtime::Connection>> kept;
+  std::deque<std::shared_ptr<runtime::Connection>> connections;
   runtime::Shard& shard = runtime::Shard::current();
   const auto listener =
       environment.network().listen({"broker", 9092}, [&](std::unique_ptr<runtime::Connection> connection) {
-        kept.push_back(std::move(connection));
-        shard.call_at(shard.now_us() + 30 * second_us, [silent = kept.back()] { silent->close(); });
+        connections.push_back(std::move(connection));
+        shard.call_at(shard.now_us() + 30 * second_us, [idle = connections.back()] { idle->close(); });
       });
   EXPECT_TRUE(listener);
   co_await runtime::sleep_ms(3'600'000);
@@ -82,7 +83,7 @@ task<void> accept_for_thirty_seconds(Environment& environment) {
 
 TEST(BrokerWatch, idle_connection_timeout_is_not_a_broker_failure) {
   runtime::simulated::World world(1);
-  world.wire().faults.off = 0;
+  world.wire().faults.powered_off = 0;
   world.boot(world.add_node("broker"), accept_for_thirty_seconds);
   bool done = false;
   world.boot(world.add_node("controller"), [&](Environment& environment) -> task<void> {

@@ -10,10 +10,11 @@ namespace moldau::quorum {
 using protocol::ErrorCode;
 using runtime::task;
 
-task<ErrorCode> ControllerChannel::change(int16_t version, Until until, const ActiveController::Decide& decide) {
+task<ErrorCode> ControllerChannel::change(int16_t version, WaitUntil until,
+                                          const ActiveController::WriteOperation& operation) {
   MOLDAU_ASSERT(controller_ != nullptr);
-  return runtime::call_on(shard_,
-                          [this, version, until, &decide] { return controller_->change(version, until, decide); });
+  return runtime::call_on(
+      shard_, [this, version, until, &operation] { return controller_->change(version, until, operation); });
 }
 
 task<int32_t> ControllerChannel::active_controller_id() {
@@ -23,23 +24,25 @@ task<int32_t> ControllerChannel::active_controller_id() {
   });
 }
 
-task<ErrorCode> ControllerChannel::decide_here(int16_t version, ActiveController::Decide decide) {
+task<ErrorCode> ControllerChannel::run_locally(int16_t version, ActiveController::WriteOperation operation) {
   if (controller_ == nullptr) co_return ErrorCode::not_controller;
-  co_return co_await change(version, Until::applied_here, decide);
+  co_return co_await change(version, WaitUntil::applied_locally, operation);
 }
 
-task<client::client_result<client::Answer>> ControllerChannel::exchange(client::AnyRequest request, int16_t max_version,
-                                                                        RemoteController::IsFromLeader is_from_leader) {
-  return runtime::call_on(shard_, [this, max_version, asked = std::move(request), judge = std::move(is_from_leader)] {
-    return remote_->exchange(asked, max_version, judge);
-  });
+task<client::client_result<client::RawResponse>> ControllerChannel::exchange(
+    client::AnyRequest request, int16_t max_version, RemoteController::IsFromLeader is_from_leader) {
+  return runtime::call_on(
+      shard_, [this, max_version, owned_request = std::move(request), predicate = std::move(is_from_leader)] {
+        return remote_->exchange(owned_request, max_version, predicate);
+      });
 }
 
-task<protocol::DescribeQuorumResponse> ControllerChannel::ask([[maybe_unused]] security::Authorized access,
-                                                              protocol::DescribeQuorumRequest request) {
+task<protocol::DescribeQuorumResponse> ControllerChannel::send([[maybe_unused]] security::Authorized access,
+                                                               protocol::DescribeQuorumRequest request) {
   MOLDAU_ASSERT(controller_ != nullptr);
-  return runtime::call_on(shard_,
-                          [this, asked = std::move(request)] { return runtime::ready(controller_->describe(asked)); });
+  return runtime::call_on(shard_, [this, owned_request = std::move(request)] {
+    return runtime::ready(controller_->describe(owned_request));
+  });
 }
 
 // --- metadata log replication ---
@@ -48,21 +51,23 @@ task<FileResponse<protocol::FetchResponse>> ControllerChannel::fetch([[maybe_unu
                                                                      protocol::FetchRequest request,
                                                                      FetchCaller caller) {
   MOLDAU_ASSERT(controller_ != nullptr);
-  return runtime::call_on(shard_, [this, asked = std::move(request), from = std::move(caller)]() mutable {
-    return controller_->followers().fetch(std::move(asked), std::move(from));
-  });
+  return runtime::call_on(shard_,
+                          [this, owned_request = std::move(request), owned_caller = std::move(caller)]() mutable {
+                            return controller_->followers().fetch(std::move(owned_request), std::move(owned_caller));
+                          });
 }
 
 task<FileResponse<protocol::FetchSnapshotResponse>> ControllerChannel::fetch_snapshot(
     [[maybe_unused]] security::Authorized access, protocol::FetchSnapshotRequest request, FetchCaller caller) {
   MOLDAU_ASSERT(controller_ != nullptr);
-  return runtime::call_on(shard_, [this, asked = std::move(request), from = std::move(caller)]() mutable {
-    return controller_->followers().fetch_snapshot(std::move(asked), std::move(from));
-  });
+  return runtime::call_on(
+      shard_, [this, owned_request = std::move(request), owned_caller = std::move(caller)]() mutable {
+        return controller_->followers().fetch_snapshot(std::move(owned_request), std::move(owned_caller));
+      });
 }
 
-void ControllerChannel::limit_wait(int64_t wait_ms) {
-  if (remote_ != nullptr) shard_.post([this, wait_ms] { remote_->limit_wait(wait_ms); });
+void ControllerChannel::limit_retries(int64_t wait_ms) {
+  if (remote_ != nullptr) shard_.post([this, wait_ms] { remote_->limit_retries(wait_ms); });
 }
 
 void ControllerChannel::wake_fetches() {
@@ -76,7 +81,7 @@ static Bytes encode_principal(const security::Principal& principal) {
   protocol::DefaultPrincipalData data;
   data.type = principal.type;
   data.name = principal.name;
-  data.token_authenticated = principal.is_by_token;
+  data.token_authenticated = principal.is_token_authenticated;
   protocol::Writer writer;
   writer.int16(0);
   protocol::encode(writer, data, 0);
@@ -89,16 +94,16 @@ task<result<Bytes, ErrorCode>> ControllerChannel::forward(ForwardedRequest reque
   envelope.request_data = to_bytes(request.frame);
   envelope.request_principal = encode_principal(*request.principal);
   envelope.client_host_address = runtime::address_bytes(request.client_host);
-  auto answer = co_await exchange(std::move(envelope), 0, [](const client::Answer& received) {
-    const auto decoded = protocol::decode<protocol::EnvelopeResponse>(received.body(), received.version);
+  auto outcome = co_await exchange(std::move(envelope), 0, [](const client::RawResponse& raw_response) {
+    const auto decoded = protocol::decode<protocol::EnvelopeResponse>(raw_response.body(), raw_response.version);
     return !decoded || decoded->error_code != ErrorCode::not_controller;
   });
-  auto reply = client::decode_answer<protocol::EnvelopeResponse>(std::move(answer));
-  if (!reply) co_return fail(ErrorCode::request_timed_out);
-  if (reply->message.error_code != ErrorCode::none || !reply->message.response_data)
-    co_return fail(reply->message.error_code == ErrorCode::none ? ErrorCode::unknown_server_error
-                                                                : reply->message.error_code);
-  co_return std::move(*reply->message.response_data);
+  auto decoded_response = client::decode_response<protocol::EnvelopeResponse>(std::move(outcome));
+  if (!decoded_response) co_return fail(ErrorCode::request_timed_out);
+  if (decoded_response->message.error_code != ErrorCode::none || !decoded_response->message.response_data)
+    co_return fail(decoded_response->message.error_code == ErrorCode::none ? ErrorCode::unknown_server_error
+                                                                           : decoded_response->message.error_code);
+  co_return std::move(*decoded_response->message.response_data);
 }
 
 }  // namespace moldau::quorum

@@ -50,10 +50,10 @@ class ControllerChannel {
   }
 
   template <class Request>
-  using Answer = decltype(std::declval<controller::Controller&>().handle(
+  using HandlerResult = decltype(std::declval<controller::Controller&>().handle(
       std::declval<const Request&>(), std::declval<const controller::RequestContext&>()));
   template <class Request>
-  using Response = decltype(std::declval<Answer<Request>>().response);
+  using Response = decltype(std::declval<HandlerResult<Request>>().response);
 
   // Returns once the change is durable and applied on every local shard. Topic deletion waits only until it is visible
   // to clients, because there may be thousands of files to move. If the metadata log cannot be written, the response
@@ -61,14 +61,14 @@ class ControllerChannel {
   // responds, the error is REQUEST_TIMED_OUT and the change may still take effect. `requester` is set for client
   // requests and must outlive the call.
   template <class Request>
-  [[nodiscard]] runtime::task<Response<Request>> ask([[maybe_unused]] security::Authorized access, Request request,
-                                                     int16_t version,
-                                                     const controller::Requester* requester = nullptr) {
-    constexpr Until until =
-        std::is_same_v<Request, protocol::DeleteTopicsRequest> ? Until::shown_here : Until::applied_here;
-    if (is_remote()) return ask_remote<Response<Request>>(std::move(request), version);
-    if (remote_ == nullptr) return change_by(std::move(request), version, until, requester);
-    return ask_either(std::move(request), version, until, requester);
+  [[nodiscard]] runtime::task<Response<Request>> send([[maybe_unused]] security::Authorized access, Request request,
+                                                      int16_t version,
+                                                      const controller::Requester* requester = nullptr) {
+    constexpr WaitUntil until = std::is_same_v<Request, protocol::DeleteTopicsRequest> ? WaitUntil::visible_locally
+                                                                                       : WaitUntil::applied_locally;
+    if (is_remote()) return send_remote<Response<Request>>(std::move(request), version);
+    if (remote_ == nullptr) return send_local(std::move(request), version, until, requester);
+    return send_with_fallback(std::move(request), version, until, requester);
   }
   // Handles a request from another node on the controller listener. Returns once the change is durable, since that node
   // replays the metadata log independently. Responds with NOT_CONTROLLER if this node is not the metadata quorum
@@ -80,26 +80,27 @@ class ControllerChannel {
     // ACL changes must be applied locally, because this node authorizes the client's next forwarded request.
     constexpr bool changes_acls =
         std::is_same_v<Request, protocol::CreateAclsRequest> || std::is_same_v<Request, protocol::DeleteAclsRequest>;
-    return change_by(std::move(request), version, changes_acls ? Until::applied_here_or_timeout : Until::committed,
-                     requester);
+    return send_local(std::move(request), version,
+                      changes_acls ? WaitUntil::applied_locally_or_timeout : WaitUntil::committed, requester);
   }
 
   // Runs `operation` on the local controller, for requests whose response depends on the principal; `operation` does
   // the authorization. Completes like send(). Returns `not_controller` if this node is not the metadata quorum leader.
-  [[nodiscard]] runtime::task<protocol::ErrorCode> decide_here(int16_t version, ActiveController::Decide decide);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> run_locally(int16_t version,
+                                                               ActiveController::WriteOperation operation);
 
   // Whether any entry in the response has the error NOT_CONTROLLER.
   template <class Response>
   [[nodiscard]] static bool is_from_follower(const Response& response) {
-    bool is_refused = false;
-    each_part(response, [&](const auto& part) {
-      is_refused = is_refused || part.error_code == protocol::ErrorCode::not_controller;
+    bool is_rejected = false;
+    for_each_entry(response, [&](const auto& entry) {
+      is_rejected = is_rejected || entry.error_code == protocol::ErrorCode::not_controller;
     });
-    return is_refused;
+    return is_rejected;
   }
 
-  [[nodiscard]] runtime::task<protocol::DescribeQuorumResponse> ask(security::Authorized access,
-                                                                    protocol::DescribeQuorumRequest request);
+  [[nodiscard]] runtime::task<protocol::DescribeQuorumResponse> send(security::Authorized access,
+                                                                     protocol::DescribeQuorumRequest request);
 
   // Forwards a client request to the remote controller, which authorizes it (KIP-590). Returns the response with its
   // header, or the error for the client.
@@ -107,16 +108,17 @@ class ControllerChannel {
 
   // Handles election and voter change requests.
   template <class Request>
-  [[nodiscard]] auto ask_voter([[maybe_unused]] security::Authorized access, Request request,
-                               std::string listener_name) {
+  [[nodiscard]] auto send_to_voter([[maybe_unused]] security::Authorized access, Request request,
+                                   std::string listener_name) {
     MOLDAU_ASSERT(voter_ != nullptr);
-    return runtime::call_on(shard_, [this, asked = std::move(request), listener = std::move(listener_name)]() mutable {
-      return voter_->serve(std::move(asked), std::move(listener));
-    });
+    return runtime::call_on(shard_,
+                            [this, owned_request = std::move(request), listener = std::move(listener_name)]() mutable {
+                              return voter_->serve(std::move(owned_request), std::move(listener));
+                            });
   }
 
   // Stops retrying all requests to a remote controller `wait_ms` from now.
-  void limit_wait(int64_t wait_ms);
+  void limit_retries(int64_t wait_ms);
 
   // Serves the nodes that replicate the metadata log; see FollowerFetches.
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchResponse>> fetch(security::Authorized access,
@@ -129,84 +131,85 @@ class ControllerChannel {
 
  private:
   template <class Request>
-  [[nodiscard]] runtime::task<Response<Request>> change_by(Request request, int16_t version, Until until,
-                                                           const controller::Requester* requester) {
+  [[nodiscard]] runtime::task<Response<Request>> send_local(Request request, int16_t version, WaitUntil until,
+                                                            const controller::Requester* requester) {
     Response<Request> response;
-    const ActiveController::Decide decide = [&](controller::Controller& controller,
-                                                controller::RequestContext context) {
+    const ActiveController::WriteOperation operation = [&](controller::Controller& controller,
+                                                           controller::RequestContext context) {
       context.requester = requester;
-      auto answer = controller.handle(request, context);
-      response = std::move(answer.response);
-      if (const auto reason = controller_->exceeded_limit(answer.records)) {
-        refuse(response, protocol::ErrorCode::policy_violation, *reason, true);
-        answer.records.clear();
+      auto outcome = controller.handle(request, context);
+      response = std::move(outcome.response);
+      if (const auto reason = controller_->exceeded_limit(outcome.records)) {
+        reject(response, protocol::ErrorCode::policy_violation, *reason, true);
+        outcome.records.clear();
       }
-      return std::move(answer.records);
+      return std::move(outcome.records);
     };
-    const protocol::ErrorCode error = co_await change(version, until, decide);
+    const protocol::ErrorCode error = co_await change(version, until, operation);
     // On a storage error, entries that were already rejected keep their original error.
     if (error == protocol::ErrorCode::kafka_storage_error)
-      refuse(response, error, "The metadata log cannot be written.", true);
+      reject(response, error, "The metadata log cannot be written.", true);
     else if (error != protocol::ErrorCode::none)
-      refuse(response, error, std::string(protocol::error_message(error)), false);
+      reject(response, error, std::string(protocol::error_message(error)), false);
     co_return response;
   }
   // Tries the local controller, and falls back to the remote controller if leadership has moved.
   template <class Request>
-  [[nodiscard]] runtime::task<Response<Request>> ask_either(Request request, int16_t version, Until until,
-                                                            const controller::Requester* requester) {
-    Response<Request> response = co_await change_by(request, version, until, requester);
-    if (is_from_follower(response)) response = co_await ask_remote<Response<Request>>(std::move(request), version);
+  [[nodiscard]] runtime::task<Response<Request>> send_with_fallback(Request request, int16_t version, WaitUntil until,
+                                                                    const controller::Requester* requester) {
+    Response<Request> response = co_await send_local(request, version, until, requester);
+    if (is_from_follower(response)) response = co_await send_remote<Response<Request>>(std::move(request), version);
     co_return response;
   }
-  [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, Until until,
-                                                          const ActiveController::Decide& decide);
-  [[nodiscard]] runtime::task<client::client_result<client::Answer>> exchange(
+  [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, WaitUntil until,
+                                                          const ActiveController::WriteOperation& operation);
+  [[nodiscard]] runtime::task<client::client_result<client::RawResponse>> exchange(
       client::AnyRequest request, int16_t max_version, RemoteController::IsFromLeader is_from_leader);
 
   template <class Response>
-  runtime::task<Response> ask_remote(client::AnyRequest request, int16_t version) {
-    auto answer = co_await exchange(std::move(request), version, [](const client::Answer& received) {
-      const auto decoded = protocol::decode<Response>(received.body(), received.version);
+  runtime::task<Response> send_remote(client::AnyRequest request, int16_t version) {
+    auto outcome = co_await exchange(std::move(request), version, [](const client::RawResponse& raw_response) {
+      const auto decoded = protocol::decode<Response>(raw_response.body(), raw_response.version);
       return !decoded || !is_from_follower(*decoded);
     });
     Response response;
-    auto reply = client::decode_answer<Response>(std::move(answer));
-    if (reply)
-      response = std::move(reply->message);
+    auto decoded_response = client::decode_response<Response>(std::move(outcome));
+    if (decoded_response)
+      response = std::move(decoded_response->message);
     else
-      refuse(response, protocol::ErrorCode::request_timed_out, reply.error().message, false);
+      reject(response, protocol::ErrorCode::request_timed_out, decoded_response.error().message, false);
     co_return response;
   }
 
   // Calls `visit` with each response entry that has its own error code.
   template <class Response, class Visit>
-  static void each_part(Response& response, const Visit& visit) {
+  static void for_each_entry(Response& response, const Visit& visit) {
     if constexpr (requires { response.error_code; })
       visit(response);
     else if constexpr (requires { response.topics; })
-      for (auto& part : response.topics) visit(part);
+      for (auto& entry : response.topics) visit(entry);
     else if constexpr (requires { response.responses; })
-      for (auto& part : response.responses) visit(part);
+      for (auto& entry : response.responses) visit(entry);
     else if constexpr (requires { response.results; })
-      for (auto& part : response.results) visit(part);
+      for (auto& entry : response.results) visit(entry);
     else if constexpr (requires { response.filter_results; })
-      for (auto& part : response.filter_results) visit(part);
+      for (auto& entry : response.filter_results) visit(entry);
     else
-      for (auto& part : response.entries) visit(part);
+      for (auto& entry : response.entries) visit(entry);
   }
   // Sets the error on every response entry, and clears the results of the failed operation.
   template <class Response>
-  static void refuse(Response& response, protocol::ErrorCode error, const std::string& message, bool keeps_reasons) {
-    const auto set_error = [&](auto& part) {
-      if (keeps_reasons && part.error_code != protocol::ErrorCode::none) return;
-      part.error_code = error;
-      if constexpr (requires { part.error_message; }) part.error_message = message;
-      if constexpr (requires { part.matching_acls; }) part.matching_acls.clear();
-      if constexpr (requires { part.num_partitions; })
-        part = {.name = part.name, .error_code = error, .error_message = message};
+  static void reject(Response& response, protocol::ErrorCode error, const std::string& message,
+                     bool keep_existing_errors) {
+    const auto set_error = [&](auto& entry) {
+      if (keep_existing_errors && entry.error_code != protocol::ErrorCode::none) return;
+      entry.error_code = error;
+      if constexpr (requires { entry.error_message; }) entry.error_message = message;
+      if constexpr (requires { entry.matching_acls; }) entry.matching_acls.clear();
+      if constexpr (requires { entry.num_partitions; })
+        entry = {.name = entry.name, .error_code = error, .error_message = message};
     };
-    each_part(response, set_error);
+    for_each_entry(response, set_error);
     // Older versions have only partition-level errors.
     if constexpr (std::is_same_v<Response, protocol::ElectLeadersResponse>)
       for (auto& topic : response.replica_election_results) std::ranges::for_each(topic.partition_result, set_error);

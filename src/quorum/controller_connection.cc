@@ -9,8 +9,8 @@ namespace moldau::quorum {
 using client::BrokerConnection;
 using runtime::task;
 
-task<ControllerConnection::Opened> ControllerConnection::to(raft::Server server) {
-  const runtime::Mutex::Held held = co_await connecting_.lock();
+task<ControllerConnection::ConnectResult> ControllerConnection::connect_to(raft::Server server) {
+  const runtime::Mutex::Guard guard = co_await connect_mutex_.lock();
   if (is_closed_)
     co_return fail(client::Error{.kind = client::Error::Kind::cannot_connect, .message = "the node is shutting down"});
   if (connection_ != nullptr && connection_->is_open() && server_ == server) co_return connection_;
@@ -33,7 +33,7 @@ void ControllerConnection::close() {
 }
 
 task<void> ControllerConnection::join() {
-  const runtime::Mutex::Held last_attempt = co_await connecting_.lock();
+  const runtime::Mutex::Guard last_attempt = co_await connect_mutex_.lock();
   co_await reader_.join();
 }
 

@@ -18,8 +18,8 @@ class ControllerConnection {
   ControllerConnection(runtime::Environment& environment, client::ConnectionOptions options)
       : environment_(environment), options_(std::move(options)) {}
 
-  using Opened = client::client_result<std::shared_ptr<client::BrokerConnection>>;
-  [[nodiscard]] runtime::task<Opened> to(raft::Server server);
+  using ConnectResult = client::client_result<std::shared_ptr<client::BrokerConnection>>;
+  [[nodiscard]] runtime::task<ConnectResult> connect_to(raft::Server server);
   // Closes a connection that may have reached the wrong node, since DNS records and addresses can change.
   void drop();
 
@@ -32,7 +32,7 @@ class ControllerConnection {
   client::ConnectionOptions options_;
   std::shared_ptr<client::BrokerConnection> connection_;
   raft::Server server_;
-  runtime::Mutex connecting_;
+  runtime::Mutex connect_mutex_;
   bool is_closed_ = false;
   runtime::Scope reader_;
 };

@@ -13,26 +13,26 @@
 
 namespace moldau::quorum {
 
-class Feed {
+class MetadataPublisher {
  public:
   // The steps that the shards perform for each image. A step must return only when every shard has completed it. The
   // publisher runs them sequentially, one image at a time.
   using Step = std::function<runtime::task<void>(std::shared_ptr<const metadata::PublishedMetadata>)>;
   struct Steps {
-    Step show;   // serve client requests from this image
-    Step apply;  // reconcile the partitions with it, including their files
+    Step make_visible;  // serve client requests from this image
+    Step apply;         // reconcile the partitions with it, including their files
   };
 
-  explicit Feed(Steps steps) : steps_(std::move(steps)) {}
+  explicit MetadataPublisher(Steps steps) : steps_(std::move(steps)) {}
 
   // Delivers the first image, with every topic marked as new. publish() has no effect before this call, so `image` must
   // be the newest.
   [[nodiscard]] runtime::task<void> start(metadata::MetadataImagePtr image);
   void publish(metadata::PublishedMetadata published);
   // These return once everything published before the call is visible or applied on all shards, or at the deadline.
-  [[nodiscard]] runtime::task<void> all_shown() { return reached(shown_); }
-  [[nodiscard]] runtime::task<void> all_applied(int64_t deadline_us = INT64_MAX) {
-    return reached(applied_, deadline_us);
+  [[nodiscard]] runtime::task<void> wait_until_visible() { return wait_for(visible_); }
+  [[nodiscard]] runtime::task<void> wait_until_applied(int64_t deadline_us = INT64_MAX) {
+    return wait_for(applied_, deadline_us);
   }
   // Whether the shards have applied everything.
   [[nodiscard]] bool is_idle() const { return applied_ == published_; }
@@ -43,14 +43,14 @@ class Feed {
 
  private:
   runtime::task<void> deliver();
-  runtime::task<void> reached(const uint64_t& count, int64_t deadline_us = INT64_MAX);
+  runtime::task<void> wait_for(const uint64_t& count, int64_t deadline_us = INT64_MAX);
 
   Steps steps_;
-  std::optional<metadata::PublishedMetadata> waiting_;
+  std::optional<metadata::PublishedMetadata> pending_;
   bool is_open_ = false;
   bool is_delivering_ = false;
   uint64_t published_ = 0;  // number of images
-  uint64_t shown_ = 0;      // number of images visible on all shards
+  uint64_t visible_ = 0;    // number of images visible on all shards
   uint64_t applied_ = 0;    // number of images applied on all shards
   Offset applied_offset_ = no_offset;
   runtime::Signal advanced_;

@@ -21,20 +21,20 @@ namespace {
 constexpr int16_t first_fetch_version_by_id = 13;
 constexpr int16_t first_fetch_version_with_endpoints = 17;
 constexpr int16_t first_snapshot_version_with_endpoints = 1;
-constexpr int32_t most_fetched_bytes = 8 << 20;  // as in Kafka; a larger batch is sent on its own
+constexpr int32_t max_fetch_size_bytes = 8 << 20;  // as in Kafka; a larger batch is sent on its own
 
-bool names_metadata_log(const FetchRequest& request, int16_t version) {
+bool targets_metadata_log(const FetchRequest& request, int16_t version) {
   if (request.topics.size() != 1 || request.topics[0].partitions.size() != 1) return false;
   const auto& topic = request.topics[0];
-  const bool is_ours = version >= first_fetch_version_by_id ? topic.topic_id == metadata_topic_id
-                                                            : topic.topic == protocol::cluster_metadata_topic;
-  return is_ours && topic.partitions[0].partition == 0;
+  const bool is_metadata_topic = version >= first_fetch_version_by_id ? topic.topic_id == metadata_topic_id
+                                                                      : topic.topic == protocol::cluster_metadata_topic;
+  return is_metadata_topic && topic.partitions[0].partition == 0;
 }
 
 bool is_valid(const FetchRequest& request) {
-  const auto& asked = request.topics[0].partitions[0];
-  return request.max_wait_ms >= 0 && asked.fetch_offset >= 0 && asked.last_fetched_epoch >= 0 &&
-         asked.last_fetched_epoch <= asked.current_leader_epoch;
+  const auto& partition_request = request.topics[0].partitions[0];
+  return request.max_wait_ms >= 0 && partition_request.fetch_offset >= 0 && partition_request.last_fetched_epoch >= 0 &&
+         partition_request.last_fetched_epoch <= partition_request.current_leader_epoch;
 }
 
 int32_t replica_of(const FetchRequest& request) {
@@ -44,12 +44,12 @@ int32_t replica_of(const FetchRequest& request) {
 // Until a new leader has written the first batch of its epoch, a truncation from its time as a follower may still be in
 // progress. A replica that fetched a record about to be truncated would mistake it for the record later committed at
 // that offset.
-bool is_elected_only(const raft::Quorum& quorum) {
+bool is_leader_elect(const raft::Quorum& quorum) {
   return quorum.elections().role() == raft::Elections::Role::leader &&
          quorum.history().last_epoch() != quorum.epoch() && !MOLDAU_MUTANT("metadata-served-before-epoch-begins");
 }
 
-bool has_news(const FileResponse<FetchResponse>& fetched) {
+bool should_respond(const FileResponse<FetchResponse>& fetched) {
   const auto& partition = fetched.response.responses[0].partitions[0];
   return partition.error_code != ErrorCode::none || fetched.file != nullptr ||
          partition.diverging_epoch.end_offset >= 0 || partition.snapshot_id.end_offset >= 0;
@@ -60,7 +60,7 @@ bool has_news(const FileResponse<FetchResponse>& fetched) {
 ErrorCode FollowerFetches::check_epoch(int32_t leader_epoch) const {
   if (leader_epoch < quorum_.epoch().value()) return ErrorCode::fenced_leader_epoch;
   if (leader_epoch > quorum_.epoch().value()) return ErrorCode::unknown_leader_epoch;
-  if (is_elected_only(quorum_)) return ErrorCode::unknown_leader_epoch;
+  if (is_leader_elect(quorum_)) return ErrorCode::unknown_leader_epoch;
   const bool is_leader = quorum_.elections().role() == raft::Elections::Role::leader;
   return is_leader ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
@@ -68,7 +68,7 @@ ErrorCode FollowerFetches::check_epoch(int32_t leader_epoch) const {
 // --- Fetch ---
 
 // Includes the current leader, so that a node can discover it through any controller.
-FetchResponse FollowerFetches::begin_response(const FetchCaller& caller) const {
+FetchResponse FollowerFetches::make_response(const FetchCaller& caller) const {
   FetchResponse response;
   auto& topic = response.responses.emplace_back();
   topic.topic = protocol::cluster_metadata_topic;
@@ -86,13 +86,13 @@ FetchResponse FollowerFetches::begin_response(const FetchCaller& caller) const {
 }
 
 // A fetch acknowledges that all records below the fetch offset are on the follower's disk (KIP-595).
-void FollowerFetches::note_progress(const FetchRequest& request) {
+void FollowerFetches::record_progress(const FetchRequest& request) {
   const int32_t replica = replica_of(request);
   if (replica < 0) return;
-  const auto& asked = request.topics[0].partitions[0];
+  const auto& partition_request = request.topics[0].partitions[0];
   const Offset before = quorum_.high_watermark();
-  quorum_.fetched({replica, asked.replica_directory_id}, Offset(asked.fetch_offset), runtime::Shard::current().now_ms(),
-                  environment_.wall_clock_ms());
+  quorum_.on_fetch({replica, partition_request.replica_directory_id}, Offset(partition_request.fetch_offset),
+                   runtime::Shard::current().now_ms(), environment_.wall_clock_ms());
   if (quorum_.high_watermark() == before) return;
   on_progress_();
   wake();
@@ -100,33 +100,34 @@ void FollowerFetches::note_progress(const FetchRequest& request) {
 
 task<FileResponse<FetchResponse>> FollowerFetches::read(const FetchRequest& request, const FetchCaller& caller,
                                                         bool is_first) {
-  const auto& asked = request.topics[0].partitions[0];
-  Fetched fetched{.response = begin_response(caller)};
+  const auto& partition_request = request.topics[0].partitions[0];
+  FetchResult fetched{.response = make_response(caller)};
   auto& partition = fetched.response.responses[0].partitions[0];
   partition.log_start_offset = -1;
-  partition.error_code = is_valid(request) ? check_epoch(asked.current_leader_epoch) : ErrorCode::invalid_request;
+  partition.error_code =
+      is_valid(request) ? check_epoch(partition_request.current_leader_epoch) : ErrorCode::invalid_request;
   if (partition.error_code != ErrorCode::none) co_return fetched;
 
   const raft::LeaderLog log = log_.describe();
   partition.log_start_offset = log.start.value();
   partition.high_watermark = quorum_.high_watermark().value();
-  const Offset offset(asked.fetch_offset);
-  const auto verdict = raft::check_fetch_position(offset, LeaderEpoch(asked.last_fetched_epoch), log);
-  if (verdict.diverging) {
-    partition.diverging_epoch.epoch = verdict.diverging->epoch.value();
-    partition.diverging_epoch.end_offset = verdict.diverging->end_offset.value();
+  const Offset offset(partition_request.fetch_offset);
+  const auto validation = raft::check_fetch_position(offset, LeaderEpoch(partition_request.last_fetched_epoch), log);
+  if (validation.diverging) {
+    partition.diverging_epoch.epoch = validation.diverging->epoch.value();
+    partition.diverging_epoch.end_offset = validation.diverging->end_offset.value();
     co_return fetched;
   }
-  if (verdict.snapshot) {
-    partition.snapshot_id.end_offset = verdict.snapshot->end_offset.value();
-    partition.snapshot_id.epoch = verdict.snapshot->epoch.value();
+  if (validation.snapshot) {
+    partition.snapshot_id.end_offset = validation.snapshot->end_offset.value();
+    partition.snapshot_id.epoch = validation.snapshot->epoch.value();
     co_return fetched;
   }
   // Only after the divergence check: a follower with different records must not count toward the high watermark.
-  if (is_first) note_progress(request);
+  if (is_first) record_progress(request);
   partition.high_watermark = quorum_.high_watermark().value();
   const auto read =
-      co_await log_.read(offset, static_cast<uint32_t>(std::clamp(request.max_bytes, 0, most_fetched_bytes)));
+      co_await log_.read(offset, static_cast<uint32_t>(std::clamp(request.max_bytes, 0, max_fetch_size_bytes)));
   if (!read) {
     log_warning("cannot read the metadata log for a fetch from node {}: {}", replica_of(request), read.error().message);
     partition.error_code = ErrorCode::unknown_server_error;
@@ -140,24 +141,24 @@ task<FileResponse<FetchResponse>> FollowerFetches::read(const FetchRequest& requ
 }
 
 task<FileResponse<FetchResponse>> FollowerFetches::fetch(FetchRequest request, FetchCaller caller) {
-  Fetched refused;
+  FetchResult rejection;
   if (request.cluster_id && *request.cluster_id != cluster_id_)
-    refused.response.error_code = ErrorCode::inconsistent_cluster_id;
-  else if (!names_metadata_log(request, caller.version))
-    refused.response.error_code = ErrorCode::invalid_request;
-  if (refused.response.error_code != ErrorCode::none) co_return refused;
+    rejection.response.error_code = ErrorCode::inconsistent_cluster_id;
+  else if (!targets_metadata_log(request, caller.version))
+    rejection.response.error_code = ErrorCode::invalid_request;
+  if (rejection.response.error_code != ErrorCode::none) co_return rejection;
 
   const runtime::Shard& shard = runtime::Shard::current();
   const int64_t deadline_us = shard.now_us() + int64_t{request.max_wait_ms} * 1000;
-  const auto is_over = [&] { return shard.now_us() >= deadline_us || *caller.is_gone; };
-  while (is_elected_only(quorum_) && !is_over()) (void)co_await changed_.wait_until(deadline_us);
+  const auto is_expired = [&] { return shard.now_us() >= deadline_us || *caller.is_disconnected; };
+  while (is_leader_elect(quorum_) && !is_expired()) (void)co_await changed_.wait_until(deadline_us);
   for (bool is_first = true;; is_first = false) {
     const uint64_t changes = changes_;
-    Fetched fetched = co_await read(request, caller, is_first);
+    FetchResult fetched = co_await read(request, caller, is_first);
     const auto& partition = fetched.response.responses[0].partitions[0];
-    const bool is_unaware = request.topics[0].partitions[0].high_watermark < partition.high_watermark;
-    if (has_news(fetched) || is_unaware || is_over()) co_return fetched;
-    while (changes_ == changes && !is_over()) (void)co_await changed_.wait_until(deadline_us);
+    const bool has_stale_high_watermark = request.topics[0].partitions[0].high_watermark < partition.high_watermark;
+    if (should_respond(fetched) || has_stale_high_watermark || is_expired()) co_return fetched;
+    while (changes_ == changes && !is_expired()) (void)co_await changed_.wait_until(deadline_us);
   }
 }
 
@@ -173,42 +174,45 @@ task<FileResponse<FetchSnapshotResponse>> FollowerFetches::fetch_snapshot(FetchS
     response.error_code = ErrorCode::invalid_request;
   if (response.error_code != ErrorCode::none) co_return fetched;
 
-  const auto& asked = request.topics[0].partitions[0];
+  const auto& partition_request = request.topics[0].partitions[0];
   auto& topic = response.topics.emplace_back();
   topic.name = request.topics[0].name;
   auto& partition = topic.partitions.emplace_back();
-  partition.index = asked.partition;
+  partition.index = partition_request.partition;
   partition.current_leader.leader_id = quorum_.elections().leader();
   partition.current_leader.leader_epoch = quorum_.epoch().value();
   const raft::VoterEndpoint* endpoint = quorum_.endpoint_of(partition.current_leader.leader_id, caller.listener_name);
   if (caller.version >= first_snapshot_version_with_endpoints && endpoint != nullptr)
     response.node_endpoints.push_back({partition.current_leader.leader_id, endpoint->host, endpoint->port, {}});
 
-  const bool is_ours = topic.name == protocol::cluster_metadata_topic && asked.partition == 0;
-  partition.error_code = is_ours ? check_epoch(asked.current_leader_epoch) : ErrorCode::unknown_topic_or_partition;
+  const bool is_metadata_topic = topic.name == protocol::cluster_metadata_topic && partition_request.partition == 0;
+  partition.error_code =
+      is_metadata_topic ? check_epoch(partition_request.current_leader_epoch) : ErrorCode::unknown_topic_or_partition;
   if (partition.error_code != ErrorCode::none) co_return fetched;
   // The bootstrap snapshot (offset 0, epoch 0) is never served: its contents are at the start of the log.
-  const raft::SnapshotId id{Offset(asked.snapshot_id.end_offset), LeaderEpoch(asked.snapshot_id.epoch)};
+  const raft::SnapshotId id{Offset(partition_request.snapshot_id.end_offset),
+                            LeaderEpoch(partition_request.snapshot_id.epoch)};
   std::optional<SnapshotFile> snapshot;
-  if (id != raft::SnapshotId{} && asked.position == 0) co_await log_.verify_snapshot(id);
+  if (id != raft::SnapshotId{} && partition_request.position == 0) co_await log_.verify_snapshot(id);
   if (id != raft::SnapshotId{}) snapshot = co_await log_.open_snapshot(id);
   if (!snapshot) {
     partition.error_code = ErrorCode::snapshot_not_found;
     co_return fetched;
   }
   const auto size_bytes = static_cast<int64_t>(snapshot->size_bytes);
-  if (asked.position < 0 || asked.position >= size_bytes) {
+  if (partition_request.position < 0 || partition_request.position >= size_bytes) {
     partition.error_code = ErrorCode::position_out_of_range;
     co_return fetched;
   }
-  partition.snapshot_id.end_offset = asked.snapshot_id.end_offset;
-  partition.snapshot_id.epoch = asked.snapshot_id.epoch;
+  partition.snapshot_id.end_offset = partition_request.snapshot_id.end_offset;
+  partition.snapshot_id.epoch = partition_request.snapshot_id.epoch;
   partition.size = size_bytes;
-  partition.position = asked.position;
-  const int64_t wanted = std::clamp(request.max_bytes, 1, most_fetched_bytes);
-  partition.unaligned_records = Records::deferred(static_cast<uint32_t>(std::min(wanted, size_bytes - asked.position)));
+  partition.position = partition_request.position;
+  const int64_t max_bytes = std::clamp(request.max_bytes, 1, max_fetch_size_bytes);
+  partition.unaligned_records =
+      Records::deferred(static_cast<uint32_t>(std::min(max_bytes, size_bytes - partition_request.position)));
   fetched.file = snapshot->file;
-  fetched.position = static_cast<uint64_t>(asked.position);
+  fetched.position = static_cast<uint64_t>(partition_request.position);
   co_return fetched;
 }
 

@@ -20,9 +20,9 @@
 namespace moldau::quorum {
 
 struct FetchCaller {
-  int16_t version = 0;                               // API version
-  std::string listener_name;                         // selects the leader endpoint in the response
-  std::shared_ptr<const std::atomic<bool>> is_gone;  // set when the connection closes
+  int16_t version = 0;                                       // API version
+  std::string listener_name;                                 // selects the leader endpoint in the response
+  std::shared_ptr<const std::atomic<bool>> is_disconnected;  // set when the connection closes
 };
 
 // A response whose records are a file range.
@@ -57,13 +57,13 @@ class FollowerFetches {
   }
 
  private:
-  using Fetched = FileResponse<protocol::FetchResponse>;
+  using FetchResult = FileResponse<protocol::FetchResponse>;
 
   [[nodiscard]] protocol::ErrorCode check_epoch(int32_t leader_epoch) const;
-  void note_progress(const protocol::FetchRequest& request);
-  [[nodiscard]] protocol::FetchResponse begin_response(const FetchCaller& caller) const;
-  [[nodiscard]] runtime::task<Fetched> read(const protocol::FetchRequest& request, const FetchCaller& caller,
-                                            bool is_first);
+  void record_progress(const protocol::FetchRequest& request);
+  [[nodiscard]] protocol::FetchResponse make_response(const FetchCaller& caller) const;
+  [[nodiscard]] runtime::task<FetchResult> read(const protocol::FetchRequest& request, const FetchCaller& caller,
+                                                bool is_first);
 
   MetadataLog& log_;
   raft::Quorum& quorum_;

@@ -14,9 +14,9 @@ using replicas::Machine;
 
 const metadata::MetadataImage& image_of(TestBroker& node) { return *node.broker().replicas.first_shard().image; }
 
-task<void> poll(Observer& observer, int64_t& answered_us) {
+task<void> poll(Observer& observer, int64_t& response_time_us) {
   (void)co_await observer.fetch(30'000);
-  answered_us = runtime::Shard::current().now_us();
+  response_time_us = runtime::Shard::current().now_us();
 }
 
 task<void> follow(TestBroker& node) {
@@ -30,15 +30,15 @@ task<void> follow(TestBroker& node) {
   EXPECT_EQ(observer.high_watermark, observer.end);
 
   // A fetch at the log end offset waits for the next record.
-  int64_t answered_us = 0;
+  int64_t response_time_us = 0;
   runtime::Scope polls;
-  const int64_t asked_us = runtime::Shard::current().now_us();
-  polls.spawn(poll(observer, answered_us));
+  const int64_t request_time_us = runtime::Shard::current().now_us();
+  polls.spawn(poll(observer, response_time_us));
   co_await runtime::sleep_ms(2000);
-  EXPECT_EQ(answered_us, 0);
+  EXPECT_EQ(response_time_us, 0);
   co_await create(node, "u", 1);
   co_await polls.join();
-  EXPECT_LT(answered_us - asked_us, 3'000'000);
+  EXPECT_LT(response_time_us - request_time_us, 3'000'000);
   EXPECT_NE(observer.image().find_topic("u"), nullptr);
 
   // A fetch with a stale high watermark returns immediately, even without records (KIP-1166).
@@ -51,45 +51,45 @@ task<void> follow(TestBroker& node) {
 TEST(FollowerFetches, serves_whole_log_then_long_polls) { server::with_broker(follow); }
 
 // Returns the response's only partition, and checks that the response includes the leader endpoint.
-task<FetchResponse::PartitionData> answer_to(Observer& observer, FetchRequest request) {
-  const FetchResponse response = co_await observer.ask(std::move(request));
+task<FetchResponse::PartitionData> fetch_partition(Observer& observer, FetchRequest request) {
+  const FetchResponse response = co_await observer.send(std::move(request));
   EXPECT_EQ(response.node_endpoints.at(0).host, "10.0.0.1");
   EXPECT_EQ(response.node_endpoints.at(0).port, 9093);
   co_return response.responses.at(0).partitions.at(0);
 }
 
-task<void> ask_wrongly(TestBroker& node) {
+task<void> send_invalid_fetches(TestBroker& node) {
   Observer observer(node, 7);
   (void)co_await observer.fetch();
   co_await observer.fetch_to_end();
   FetchRequest request = observer.request();
   request.cluster_id = "another";
-  EXPECT_EQ((co_await observer.ask(request)).error_code, ErrorCode::inconsistent_cluster_id);
+  EXPECT_EQ((co_await observer.send(request)).error_code, ErrorCode::inconsistent_cluster_id);
   request = observer.request();
   request.topics[0].topic_id = {7, 7};
-  EXPECT_EQ((co_await observer.ask(request)).error_code, ErrorCode::invalid_request);
+  EXPECT_EQ((co_await observer.send(request)).error_code, ErrorCode::invalid_request);
 
   request = observer.request();
   ++request.topics[0].partitions[0].current_leader_epoch;
-  EXPECT_EQ((co_await answer_to(observer, request)).error_code, ErrorCode::unknown_leader_epoch);
+  EXPECT_EQ((co_await fetch_partition(observer, request)).error_code, ErrorCode::unknown_leader_epoch);
   request = observer.request();
   request.topics[0].partitions[0].fetch_offset = -1;
-  EXPECT_EQ((co_await answer_to(observer, request)).error_code, ErrorCode::invalid_request);
+  EXPECT_EQ((co_await fetch_partition(observer, request)).error_code, ErrorCode::invalid_request);
 
   // The fetch offset is past the leader's log end offset.
   request = observer.request(30'000);
   request.topics[0].partitions[0].fetch_offset += 5;
-  const auto diverging = (co_await answer_to(observer, request)).diverging_epoch;
+  const auto diverging = (co_await fetch_partition(observer, request)).diverging_epoch;
   EXPECT_EQ(diverging.end_offset, observer.end.value());
   EXPECT_EQ(diverging.epoch, observer.last_epoch.value());
 }
 
-TEST(FollowerFetches, error_responses_include_current_leader) { server::with_broker(ask_wrongly); }
+TEST(FollowerFetches, error_responses_include_current_leader) { server::with_broker(send_invalid_fetches); }
 
 task<protocol::DescribeQuorumResponse::PartitionData> describe_quorum(TestBroker& node) {
   protocol::DescribeQuorumRequest request;
   request.topics.push_back({"__cluster_metadata", {{0, {}}}, {}});
-  const auto response = co_await node.ask<protocol::DescribeQuorumResponse>(std::move(request));
+  const auto response = co_await node.send<protocol::DescribeQuorumResponse>(std::move(request));
   co_return response.topics.at(0).partitions.at(0);
 }
 
@@ -98,12 +98,12 @@ task<void> list_observers(TestBroker& node) {
   Observer observer(node, 7);
   (void)co_await observer.fetch();
   co_await observer.fetch_to_end();
-  const auto listed = (co_await describe_quorum(node)).observers;
-  EXPECT_EQ(listed.size(), 1U);
-  if (listed.empty()) co_return;
-  EXPECT_EQ(listed[0].replica_id, 7);
-  EXPECT_EQ(listed[0].log_end_offset, observer.end.value());
-  EXPECT_GT(listed[0].last_caught_up_timestamp, 0);
+  const auto observers = (co_await describe_quorum(node)).observers;
+  EXPECT_EQ(observers.size(), 1U);
+  if (observers.empty()) co_return;
+  EXPECT_EQ(observers[0].replica_id, 7);
+  EXPECT_EQ(observers[0].log_end_offset, observer.end.value());
+  EXPECT_GT(observers[0].last_caught_up_timestamp, 0);
   co_await runtime::sleep_ms(301'000);
   EXPECT_TRUE((co_await describe_quorum(node)).observers.empty());
 }
@@ -119,12 +119,12 @@ task<raft::Snapshot> download(TestBroker& node, raft::SnapshotId id, LeaderEpoch
     request.max_bytes = 1000;
     auto& topic = request.topics.emplace_back();
     topic.name = "__cluster_metadata";
-    auto& asked = topic.partitions.emplace_back();
-    asked.current_leader_epoch = leader_epoch.value();
-    asked.snapshot_id.end_offset = id.end_offset.value();
-    asked.snapshot_id.epoch = id.epoch.value();
-    asked.position = static_cast<int64_t>(bytes.size());
-    const auto response = co_await connection.ask<FetchSnapshotResponse>(std::move(request));
+    auto& partition_request = topic.partitions.emplace_back();
+    partition_request.current_leader_epoch = leader_epoch.value();
+    partition_request.snapshot_id.end_offset = id.end_offset.value();
+    partition_request.snapshot_id.epoch = id.epoch.value();
+    partition_request.position = static_cast<int64_t>(bytes.size());
+    const auto response = co_await connection.send<FetchSnapshotResponse>(std::move(request));
     const auto& part = response.topics.at(0).partitions.at(0);
     EXPECT_EQ(part.error_code, ErrorCode::none);
     if (part.error_code != ErrorCode::none) co_return raft::Snapshot{};
@@ -136,36 +136,36 @@ task<raft::Snapshot> download(TestBroker& node, raft::SnapshotId id, LeaderEpoch
   co_return std::move(*snapshot);
 }
 
-task<void> begin_with_a_snapshot(TestBroker& node) {
+task<void> start_from_snapshot(TestBroker& node) {
   for (int i = 0; i < 40; ++i) co_await create(node, fmt::format("topic-{}", i), 2);
   co_await runtime::sleep_ms(60'000);  // the controller writes snapshots periodically
   co_await create(node, "later", 1);
 
   Observer observer(node, 7);
   (void)co_await observer.fetch();
-  const auto told = (co_await observer.fetch(30'000)).snapshot_id;
-  const raft::SnapshotId id{Offset(told.end_offset), LeaderEpoch(told.epoch)};
+  const auto snapshot_id = (co_await observer.fetch(30'000)).snapshot_id;
+  const raft::SnapshotId id{Offset(snapshot_id.end_offset), LeaderEpoch(snapshot_id.epoch)};
   EXPECT_GT(id.end_offset, Offset(0));
   if (id.end_offset <= Offset(0)) co_return;
-  observer.begin_with(id, co_await download(node, id, observer.leader_epoch));
+  observer.load_snapshot(id, co_await download(node, id, observer.leader_epoch));
   EXPECT_EQ(observer.image().find_topic("later"), nullptr);
   co_await observer.fetch_to_end();
   EXPECT_TRUE(same_content(observer.image(), image_of(node)));
 }
 
 TEST(FollowerFetches, redirects_new_follower_to_latest_snapshot) {
-  Machine().run(begin_with_a_snapshot, {"metadata.log.max.record.bytes.between.snapshots=5000"});
+  Machine().run(start_from_snapshot, {"metadata.log.max.record.bytes.between.snapshots=5000"});
 }
 
 // --- full disk ---
 
 // Fetches continuously, even while an append is being flushed.
-task<void> follow_until(Observer& observer, const bool& is_over) {
+task<void> follow_until(Observer& observer, const bool& is_done) {
   (void)co_await observer.fetch();
-  runtime::Signal pause;
-  while (!is_over) {
+  runtime::Signal timer;
+  while (!is_done) {
     EXPECT_LT((co_await observer.fetch()).diverging_epoch.end_offset, 0) << "fetched records that were rolled back";
-    (void)co_await pause.wait_until(runtime::Shard::current().now_us() + 20);
+    (void)co_await timer.wait_until(runtime::Shard::current().now_us() + 20);
   }
 }
 
@@ -175,18 +175,18 @@ TEST(FollowerFetches, never_serves_records_that_may_be_rolled_back) {
   machine.run(
       [&](TestBroker& node) -> task<void> {
         Observer observer(node, 7);
-        bool is_over = false;
-        runtime::Scope following;
-        following.spawn(follow_until(observer, is_over));
-        for (uint64_t room = 0; room < 3000; room += 23) {
-          machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + room;
+        bool is_done = false;
+        runtime::Scope fetch_tasks;
+        fetch_tasks.spawn(follow_until(observer, is_done));
+        for (uint64_t free_bytes = 0; free_bytes < 3000; free_bytes += 23) {
+          machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + free_bytes;
           protocol::CreateTopicsRequest request;
-          request.topics.push_back({fmt::format("topic-{}", room), 1, 1, {}, {}, {}});
-          (void)co_await node.ask<protocol::CreateTopicsResponse>(std::move(request));
+          request.topics.push_back({fmt::format("topic-{}", free_bytes), 1, 1, {}, {}, {}});
+          (void)co_await node.send<protocol::CreateTopicsResponse>(std::move(request));
           machine.node.disk.capacity_bytes = UINT64_MAX;
         }
-        is_over = true;
-        co_await following.join();
+        is_done = true;
+        co_await fetch_tasks.join();
         co_await observer.fetch_to_end();
         Observer late(node, 8);
         co_await late.fetch_to_end();

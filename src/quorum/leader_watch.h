@@ -18,14 +18,14 @@ class LeaderWatch {
   [[nodiscard]] virtual runtime::task<LeaderEpoch> wait_to_follow() = 0;
   // Reports the epoch and leader (-1 if unknown) from a response. Returns false if the rest of the response must be
   // ignored, because its epoch is stale or cannot be persisted.
-  [[nodiscard]] virtual runtime::task<bool> learn(LeaderEpoch epoch, int32_t leader) = 0;
+  [[nodiscard]] virtual runtime::task<bool> observe_epoch(LeaderEpoch epoch, int32_t leader) = 0;
   // Reports a response from the leader. `is_caught_up`: the local log has reached the high watermark in that response.
-  virtual void hear_leader(bool is_caught_up) = 0;
+  virtual void on_leader_response(bool is_caught_up) = 0;
   // Reports that `node` disconnected, is unreachable, or is no longer the leader. Another leader may already be
   // elected.
-  virtual void lose_leader(int32_t node) = 0;
+  virtual void on_leader_lost(int32_t node) = 0;
   // Reports a log change, which may have changed the voter set.
-  virtual void log_changed() = 0;
+  virtual void on_log_changed() = 0;
   // The leader of the current epoch, if known.
   [[nodiscard]] virtual std::optional<raft::Server> leader() const = 0;
   // The servers to query for the leader; never empty.

@@ -15,31 +15,31 @@ namespace moldau::quorum {
 using protocol::ErrorCode;
 using runtime::task;
 
-bool Membership::follows(LeaderEpoch epoch) const {
+bool Membership::is_follower_in(LeaderEpoch epoch) const {
   return !stopping_ && quorum_.epoch() == epoch && quorum_.elections().role() == raft::Elections::Role::follower;
 }
 
 // Whether the voter set in the log has this voter's current endpoints.
-bool Membership::is_listed_right() const {
+bool Membership::is_voter_entry_current() const {
   const auto self = std::ranges::find(quorum_.voters(), quorum_.node_id(), &raft::Voter::id);
   return quorum_.kraft_version() > 0 && self != quorum_.voters().end() && self->endpoints == quorum_.endpoints();
 }
 
-task<void> Membership::keep(LeaderEpoch epoch) {
-  while (follows(epoch)) {
+task<void> Membership::reconcile(LeaderEpoch epoch) {
+  while (is_follower_in(epoch)) {
     const bool is_voter = quorum_.elections().is_voter();
-    if (is_voter ? is_listed_right() : !options_.joins) co_return;
+    if (is_voter ? is_voter_entry_current() : !options_.auto_join) co_return;
     const int32_t id = quorum_.elections().leader();
     if (const raft::VoterEndpoint* endpoint = quorum_.endpoint_of(id, options_.listener_name)) {
       const raft::Server leader{id, endpoint->host, endpoint->port};
       if (!is_voter)
         co_await join(leader);
-      else if (co_await tell_endpoints(leader))
+      else if (co_await send_update_voter(leader))
         co_return;
     }
     const int64_t until_us = runtime::Shard::current().now_us() + options_.interval_ms * 1000;
-    while (follows(epoch) && runtime::Shard::current().now_us() < until_us)
-      (void)co_await stop_asked_.wait_until(until_us);
+    while (is_follower_in(epoch) && runtime::Shard::current().now_us() < until_us)
+      (void)co_await stop_requested_.wait_until(until_us);
   }
 }
 
@@ -48,26 +48,27 @@ static void add_listeners(auto& request, const std::vector<raft::VoterEndpoint>&
     request.listeners.push_back({endpoint.name, endpoint.host, endpoint.port, {}});
 }
 
-task<bool> Membership::tell_endpoints(raft::Server leader) {
+task<bool> Membership::send_update_voter(raft::Server leader) {
   protocol::UpdateRaftVoterRequest request;
   request.cluster_id = options_.cluster_id;
   request.current_leader_epoch = quorum_.epoch().value();
   request.voter_id = quorum_.node_id();
   request.voter_directory_id = quorum_.elections().self().directory_id;
   add_listeners(request, quorum_.endpoints());
-  request.kraft_version_feature.min_supported_version = raft::lowest_kraft_version;
-  request.kraft_version_feature.max_supported_version = raft::highest_kraft_version;
+  request.kraft_version_feature.min_supported_version = raft::min_kraft_version;
+  request.kraft_version_feature.max_supported_version = raft::max_kraft_version;
   const auto connection = co_await peers_.connect(std::move(leader));
   if (connection == nullptr) co_return false;
-  const auto reply = co_await connection->call<protocol::UpdateRaftVoterResponse>(std::move(request));
+  const auto response = co_await connection->call<protocol::UpdateRaftVoterResponse>(std::move(request));
   // Leaders older than Kafka 3.9 do not support UpdateRaftVoter, so do not retry.
-  if (!reply) co_return reply.error().kind == client::Error::Kind::unsupported;
-  co_return reply->message.error_code == ErrorCode::none;
+  if (!response) co_return response.error().kind == client::Error::Kind::unsupported;
+  co_return response->message.error_code == ErrorCode::none;
 }
 
 // After a disk replacement, the voter's old entry can never vote again, and the voter set allows only one entry per
 // node.
-static protocol::RemoveRaftVoterRequest removal_of(const raft::Voter& voter, const std::string& cluster_id) {
+static protocol::RemoveRaftVoterRequest make_remove_voter_request(const raft::Voter& voter,
+                                                                  const std::string& cluster_id) {
   protocol::RemoveRaftVoterRequest request;
   request.cluster_id = cluster_id;
   request.voter_id = voter.id;
@@ -76,11 +77,11 @@ static protocol::RemoveRaftVoterRequest removal_of(const raft::Voter& voter, con
 }
 
 task<void> Membership::join(raft::Server leader) {
-  const auto former = std::ranges::find(quorum_.voters(), quorum_.node_id(), &raft::Voter::id);
-  if (former != quorum_.voters().end()) {
-    const auto removed =
-        co_await peers_.call<protocol::RemoveRaftVoterResponse>(leader, removal_of(*former, options_.cluster_id));
-    if (!removed || removed->error_code != ErrorCode::none) co_return;
+  const auto old_entry = std::ranges::find(quorum_.voters(), quorum_.node_id(), &raft::Voter::id);
+  if (old_entry != quorum_.voters().end()) {
+    const auto remove_response = co_await peers_.call<protocol::RemoveRaftVoterResponse>(
+        leader, make_remove_voter_request(*old_entry, options_.cluster_id));
+    if (!remove_response || remove_response->error_code != ErrorCode::none) co_return;
   }
   protocol::AddRaftVoterRequest request;
   request.cluster_id = options_.cluster_id;
@@ -89,15 +90,15 @@ task<void> Membership::join(raft::Server leader) {
   request.voter_directory_id = quorum_.elections().self().directory_id;
   request.ack_when_committed = false;
   add_listeners(request, quorum_.endpoints());
-  const auto added = co_await peers_.call<protocol::AddRaftVoterResponse>(leader, std::move(request));
-  if (added && added->error_code != ErrorCode::none)
+  const auto add_response = co_await peers_.call<protocol::AddRaftVoterResponse>(leader, std::move(request));
+  if (add_response && add_response->error_code != ErrorCode::none)
     log_info("this node cannot join the metadata quorum as a voter yet: {}",
-             added->error_message.value_or(std::string(protocol::error_message(added->error_code))));
+             add_response->error_message.value_or(std::string(protocol::error_message(add_response->error_code))));
 }
 
 void Membership::stop() {
   stopping_ = true;
-  stop_asked_.notify_all();
+  stop_requested_.notify_all();
 }
 
 }  // namespace moldau::quorum

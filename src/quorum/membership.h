@@ -14,7 +14,7 @@ namespace moldau::quorum {
 struct MembershipOptions {
   std::string cluster_id;
   std::string listener_name;  // the controller listener
-  bool joins = false;         // controller.quorum.auto.join.enable
+  bool auto_join = false;     // controller.quorum.auto.join.enable
   int64_t request_timeout_ms = 2000;
   int64_t interval_ms = 2000;  // between attempts
 };
@@ -26,20 +26,20 @@ class Membership {
       : quorum_(quorum), peers_(peers), options_(std::move(options)) {}
 
   // Retries until the entry is up to date or this node is no longer a follower in `epoch`.
-  [[nodiscard]] runtime::task<void> keep(LeaderEpoch epoch);
+  [[nodiscard]] runtime::task<void> reconcile(LeaderEpoch epoch);
   void stop();
 
  private:
-  [[nodiscard]] bool follows(LeaderEpoch epoch) const;
-  [[nodiscard]] bool is_listed_right() const;
+  [[nodiscard]] bool is_follower_in(LeaderEpoch epoch) const;
+  [[nodiscard]] bool is_voter_entry_current() const;
   // Returns false if the request should be retried.
-  [[nodiscard]] runtime::task<bool> tell_endpoints(raft::Server leader);
+  [[nodiscard]] runtime::task<bool> send_update_voter(raft::Server leader);
   [[nodiscard]] runtime::task<void> join(raft::Server leader);
 
   const raft::Quorum& quorum_;
   VoterPeers& peers_;
   MembershipOptions options_;
-  runtime::Signal stop_asked_;
+  runtime::Signal stop_requested_;
   bool stopping_ = false;
 };
 

@@ -12,16 +12,16 @@ namespace {
 
 const std::vector<std::string> one_directory = {"log.dirs=/a", "metadata.log.dir=/a"};
 
-task<ErrorCode> create_without_room(TestBroker& broker, std::string topic) {
+task<ErrorCode> try_create_topic(TestBroker& broker, std::string topic) {
   protocol::CreateTopicsRequest request;
   auto& new_topic = request.topics.emplace_back();
   new_topic.name = topic;
   new_topic.num_partitions = 1;
   new_topic.replication_factor = 1;
-  co_return (co_await broker.ask<protocol::CreateTopicsResponse>(std::move(request))).topics.at(0).error_code;
+  co_return (co_await broker.send<protocol::CreateTopicsResponse>(std::move(request))).topics.at(0).error_code;
 }
 
-task<ErrorCode> try_to_set(TestBroker& broker, std::string topic, std::string value) {
+task<ErrorCode> try_set_retention(TestBroker& broker, std::string topic, std::string value) {
   protocol::IncrementalAlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = 2;
@@ -29,7 +29,7 @@ task<ErrorCode> try_to_set(TestBroker& broker, std::string topic, std::string va
   auto& config = resource.configs.emplace_back();
   config.name = "retention.ms";
   config.value = value;
-  co_return (co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(std::move(request)))
+  co_return (co_await broker.send<protocol::IncrementalAlterConfigsResponse>(std::move(request)))
       .responses.at(0)
       .error_code;
 }
@@ -43,23 +43,23 @@ std::string retention_of(TestBroker& broker, const std::string& topic) {
 
 TEST(MetadataOnAFullDisk, acknowledged_changes_persist_and_others_are_rejected) {
   Machine machine;
-  std::set<std::string> made = {"t"};
+  std::set<std::string> created_topics = {"t"};
   std::string retention;
-  int refused = 0;
+  int rejected = 0;
   machine.run(
       [&](TestBroker& broker) -> task<void> {
         co_await create(broker, "t", 1);
-        for (uint64_t room = 0; room < 3000; room += 23) {
-          machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + room;
-          const std::string topic = fmt::format("topic-{}", room);
-          const ErrorCode created = co_await create_without_room(broker, topic);
-          if (created == ErrorCode::none) made.insert(topic);
-          const std::string value = std::to_string(1'000'000 + room);
-          const ErrorCode set = co_await try_to_set(broker, "t", value);
+        for (uint64_t free_bytes = 0; free_bytes < 3000; free_bytes += 23) {
+          machine.node.disk.capacity_bytes = machine.node.disk.used_bytes() + free_bytes;
+          const std::string topic = fmt::format("topic-{}", free_bytes);
+          const ErrorCode created = co_await try_create_topic(broker, topic);
+          if (created == ErrorCode::none) created_topics.insert(topic);
+          const std::string value = std::to_string(1'000'000 + free_bytes);
+          const ErrorCode set = co_await try_set_retention(broker, "t", value);
           if (set == ErrorCode::none) retention = value;
           for (const ErrorCode error : {created, set}) {
             EXPECT_TRUE(error == ErrorCode::none || error == ErrorCode::kafka_storage_error) << error_name(error);
-            refused += error == ErrorCode::none ? 0 : 1;
+            rejected += error == ErrorCode::none ? 0 : 1;
           }
           EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic(topic) != nullptr,
                     created == ErrorCode::none)
@@ -69,17 +69,17 @@ TEST(MetadataOnAFullDisk, acknowledged_changes_persist_and_others_are_rejected) 
         }
         // Space is available again, and no restart is needed.
         co_await create(broker, "later", 1);
-        made.insert("later");
+        created_topics.insert("later");
       },
       one_directory);
-  EXPECT_GT(refused, 10);
-  EXPECT_GT(made.size(), 10u);
+  EXPECT_GT(rejected, 10);
+  EXPECT_GT(created_topics.size(), 10u);
   machine.run(
       [&](TestBroker& broker) -> task<void> {
         std::set<std::string> found;
         for (const auto& [id, topic] : broker.broker().replicas.first_shard().image->topics_by_id)
           found.insert(topic->name);
-        EXPECT_EQ(found, made);
+        EXPECT_EQ(found, created_topics);
         EXPECT_EQ(retention_of(broker, "t"), retention);
         co_return;
       },

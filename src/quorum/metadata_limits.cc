@@ -15,8 +15,8 @@ static bool creates_internal_topic(const metadata::MetadataRecord& record) {
 }
 
 // A 40-byte request can create 10,000 partitions.
-static bool exceeds_own_replicas(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
-                                 int32_t node_id, size_t max_replicas) {
+static bool exceeds_local_replica_limit(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
+                                        int32_t node_id, size_t max_replicas) {
   if (image.partition_count + records.size() <= max_replicas) return false;
   size_t replicas = 0;
   for (const metadata::MetadataRecord& record : records)
@@ -33,11 +33,11 @@ std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& recor
                                           const metadata::MetadataImage& image, int32_t node_id,
                                           const runtime::MemoryPlan& plan) {
   if (records.size() < 1000 && std::ranges::any_of(records, creates_internal_topic)) return std::nullopt;
-  if (exceeds_own_replicas(records, image, node_id, plan.replicas))
+  if (exceeds_local_replica_limit(records, image, node_id, plan.replicas))
     return "A broker would have more partitions than its memory limit allows. Delete topics, add brokers, or give it "
            "more memory (moldau.memory.limit.bytes).";
 
-  struct Share {
+  struct SectionLimit {
     metadata::Section section;
     const char* name;
     size_t bytes;
@@ -45,7 +45,7 @@ std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& recor
   using enum metadata::Section;
   const size_t bytes = plan.metadata_section_bytes;
   // Delegation token limits are in controller/delegation_tokens.h.
-  const Share shares[] = {
+  const SectionLimit limits[] = {
       {acls, "ACLs", bytes},
       {topic_configs, "topic configs", bytes},
       {group_configs, "group configs", bytes / 4},
@@ -55,12 +55,12 @@ std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& recor
   };
   metadata::SectionBytes added;
   for (const metadata::MetadataRecord& record : records) metadata::add_size_change(image, record, added);
-  for (const Share& share : shares)
-    if (added[share.section] > 0 &&
-        std::cmp_greater(image.section_bytes[share.section] + added[share.section], share.bytes))
+  for (const SectionLimit& limit : limits)
+    if (added[limit.section] > 0 &&
+        std::cmp_greater(image.section_bytes[limit.section] + added[limit.section], limit.bytes))
       return fmt::format(
           "The {} would exceed {} KiB. Delete some, or give the nodes more memory (moldau.memory.limit.bytes).",
-          share.name, share.bytes >> 10);
+          limit.name, limit.bytes >> 10);
   return std::nullopt;
 }
 

@@ -16,29 +16,29 @@
 namespace moldau::quorum {
 
 using runtime::task;
-using Done = result<void, std::string>;
+using Status = result<void, std::string>;
 
 task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storage::LogOptions options,
-                                                                          bool compares_epochs) {
+                                                                          bool verify_epochs) {
   std::unique_ptr<MetadataLog> opened(new MetadataLog(std::move(options)));
   LeaderEpochs epochs;
-  if (compares_epochs && !MOLDAU_MUTANT("metadata-epochs-believed")) {
+  if (verify_epochs && !MOLDAU_MUTANT("metadata-epochs-believed")) {
     const auto text = co_await runtime::read_file(
         opened->files_, fmt::format("{}/{}", opened->directory(), storage::leader_epoch_file));
     if (text) epochs = storage::decode_leader_epochs(*text).value_or(LeaderEpochs());
   }
-  const auto checked = co_await storage::check_for_damage(opened->files_, opened->directory(), std::move(epochs));
+  const auto checked = co_await storage::check_for_corruption(opened->files_, opened->directory(), std::move(epochs));
   if (!checked) co_return fail(fmt::format("metadata log: {}", checked.error().message));
   co_return opened;
 }
 
-task<Done> MetadataLog::begin(Offset end) {
+task<Status> MetadataLog::open_for_writing(Offset end) {
   MOLDAU_ASSERT(log_ == nullptr);
   storage::LogOptions options = options_;
   options.open_files = &open_files_;
   options.is_dense = true;
   // A log that ends before the latest snapshot is obsolete, so continue at the snapshot's end offset.
-  if (read_to_ < end) options.log_start_offset = end;
+  if (replayed_end_ < end) options.log_start_offset = end;
   // The topic ID is a constant, so a bad partition.metadata file can be deleted; opening the log recreates it.
   const std::string topic_file = fmt::format("{}/{}", directory(), storage::partition_metadata_file);
   if (const auto text = co_await runtime::read_file(files_, topic_file);
@@ -47,13 +47,14 @@ task<Done> MetadataLog::begin(Offset end) {
   storage::LoadReport report;
   auto log = co_await storage::Log::open(std::move(options), &report);
   if (!log) co_return fail(fmt::format("metadata log: {}", log.error().message));
-  if (report.bytes_cut > 0) log_warning("metadata log: truncated a torn tail of {} bytes", report.bytes_cut);
+  if (report.bytes_truncated > 0)
+    log_warning("metadata log: truncated a torn tail of {} bytes", report.bytes_truncated);
   log_ = std::move(*log);
   if (log_->log_end_offset() != end)
     co_return fail(fmt::format("the metadata log ends at offset {}, but was replayed up to offset {}: restart the node",
                                log_->log_end_offset(), end));
   MOLDAU_CO_TRY(snapshot_ids_, co_await snapshots());
-  co_return Done{};
+  co_return Status{};
 }
 
 // --- snapshots ---
@@ -71,9 +72,9 @@ task<result<std::vector<raft::SnapshotId>, std::string>> MetadataLog::snapshots(
   co_return ids;
 }
 
-task<result<SnapshotRead, std::string>> MetadataLog::newest_snapshot() const {
+task<result<LoadedSnapshot, std::string>> MetadataLog::latest_snapshot() const {
   MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await snapshots());
-  if (ids.empty()) co_return SnapshotRead{};
+  if (ids.empty()) co_return LoadedSnapshot{};
   const std::string path = path_of(ids.back());
   const auto bytes = co_await runtime::read_file(files_, path);
   if (!bytes) co_return fail(bytes.error().message());
@@ -83,14 +84,14 @@ task<result<SnapshotRead, std::string>> MetadataLog::newest_snapshot() const {
         fmt::format("cannot read the latest metadata snapshot {}: {}. Nothing was changed. Restore the file from a "
                     "backup, or move it aside if the log still has all records since an older snapshot",
                     path, snapshot.error()));
-  co_return SnapshotRead{.id = ids.back(), .snapshot = std::move(*snapshot)};
+  co_return LoadedSnapshot{.id = ids.back(), .snapshot = std::move(*snapshot)};
 }
 
-task<Done> MetadataLog::write_snapshot(raft::SnapshotId id, Bytes bytes) {
+task<Status> MetadataLog::write_snapshot(raft::SnapshotId id, Bytes bytes) {
   const auto written = co_await runtime::write_file_atomically(files_, path_of(id), std::move(bytes));
   if (!written) co_return fail(written.error().message());
   snapshot_ids_.push_back(id);
-  co_return Done{};
+  co_return Status{};
 }
 
 task<std::optional<SnapshotFile>> MetadataLog::open_snapshot(raft::SnapshotId id) const {
@@ -104,50 +105,50 @@ task<std::optional<SnapshotFile>> MetadataLog::open_snapshot(raft::SnapshotId id
 
 task<void> MetadataLog::verify_snapshot(raft::SnapshotId id) const {
   const auto bytes = co_await runtime::read_file(files_, path_of(id));
-  if (std::ranges::find(snapshot_ids_, id) == snapshot_ids_.end() || !on_damage) co_return;
-  if (!bytes && !bytes.error().is_shortage()) on_damage(bytes.error().message());
+  if (std::ranges::find(snapshot_ids_, id) == snapshot_ids_.end() || !on_corruption) co_return;
+  if (!bytes && !bytes.error().is_resource_exhausted()) on_corruption(bytes.error().message());
   if (!bytes) co_return;
   if (const auto snapshot = raft::read_snapshot(*bytes); !snapshot)
-    on_damage(fmt::format("{}: {}", path_of(id), snapshot.error()));
+    on_corruption(fmt::format("{}: {}", path_of(id), snapshot.error()));
 }
 
-task<result<raft::SnapshotFound, std::string>> MetadataLog::describe_snapshot(raft::SnapshotId id) const {
-  const auto known = std::ranges::find(described_, id, &raft::SnapshotFound::id);
-  if (known != described_.end()) co_return *known;
+task<result<raft::SnapshotInfo, std::string>> MetadataLog::describe_snapshot(raft::SnapshotId id) const {
+  const auto cached = std::ranges::find(snapshot_infos_, id, &raft::SnapshotInfo::id);
+  if (cached != snapshot_infos_.end()) co_return *cached;
   const auto bytes = co_await runtime::read_file(files_, path_of(id));
   if (!bytes) co_return fail(bytes.error().message());
-  raft::SnapshotFound found{.id = id, .size_bytes = static_cast<int64_t>(bytes->size())};
+  raft::SnapshotInfo found{.id = id, .size_bytes = static_cast<int64_t>(bytes->size())};
   // An unreadable old snapshot is useless: it keeps timestamp 0, so it expires first.
   if (const auto snapshot = raft::read_snapshot(*bytes))
     found.last_contained_timestamp_ms = snapshot->last_contained_log_timestamp_ms;
   co_return found;
 }
 
-task<Done> MetadataLog::clean(MetadataRetention retention, int64_t now_ms) {
+task<Status> MetadataLog::clean(MetadataRetention retention, int64_t now_ms) {
   MOLDAU_CO_TRY(const std::vector<raft::SnapshotId> ids, co_await snapshots());
-  std::vector<raft::SnapshotFound> found;
+  std::vector<raft::SnapshotInfo> found;
   for (const raft::SnapshotId id : ids) {
-    MOLDAU_CO_TRY(raft::SnapshotFound one, co_await describe_snapshot(id));
-    found.push_back(one);
+    MOLDAU_CO_TRY(raft::SnapshotInfo info, co_await describe_snapshot(id));
+    found.push_back(info);
   }
-  described_ = found;
-  const raft::Cleaning cleaning =
-      raft::clean_metadata_log(std::move(found), static_cast<int64_t>(log_->size_bytes()), log_->log_start_offset(),
-                               now_ms, retention.bytes, retention.ms);
+  snapshot_infos_ = found;
+  const raft::RetentionPlan plan =
+      raft::plan_retention(std::move(found), static_cast<int64_t>(log_->size_bytes()), log_->log_start_offset(), now_ms,
+                           retention.bytes, retention.ms);
   // Advance the log start offset before deleting snapshots, so that a snapshot always exists at the log start offset.
-  if (cleaning.new_log_start) {
-    if (const auto cut = co_await log_->delete_records_before(*cleaning.new_log_start); !cut)
-      co_return fail(cut.error().message);
+  if (plan.new_log_start) {
+    if (const auto advanced = co_await log_->delete_records_before(*plan.new_log_start); !advanced)
+      co_return fail(advanced.error().message);
     if (const auto deleted = co_await log_->delete_old_segments(); !deleted) co_return fail(deleted.error().message);
   }
   if (const auto removed = co_await log_->remove_deleted_files(now_ms); !removed)
     co_return fail(removed.error().message);
-  for (const raft::SnapshotId id : cleaning.snapshots_to_delete) {
+  for (const raft::SnapshotId id : plan.snapshots_to_delete) {
     std::erase(snapshot_ids_, id);
     if (const auto removed = co_await files_.remove(path_of(id)); !removed) co_return fail(removed.error().message());
     log_info("deleted the metadata snapshot at offset {}", id.end_offset);
   }
-  co_return Done{};
+  co_return Status{};
 }
 
 // --- quorum-state ---
@@ -166,29 +167,29 @@ task<result<std::optional<raft::QuorumState>, std::string>> MetadataLog::read_st
   co_return std::optional<raft::QuorumState>(std::move(*state));
 }
 
-task<Done> MetadataLog::write_state(std::string text) {
+task<Status> MetadataLog::write_state(std::string text) {
   const std::string path = directory() + "/" + std::string(raft::quorum_state_file_name);
   const auto written = co_await runtime::write_file_atomically(files_, path, to_bytes(text));
-  if (written) co_return Done{};
-  options_.health->note(written.error());
+  if (written) co_return Status{};
+  options_.health->handle_error(written.error());
   co_return fail(written.error().message());
 }
 
-task<bool> MetadataLog::has_mark(std::string_view file_name) const {
+task<bool> MetadataLog::has_marker(std::string_view file_name) const {
   co_return (co_await files_.status(fmt::format("{}/{}", directory(), file_name))).has_value();
 }
 
-task<Done> MetadataLog::remove_mark(std::string_view file_name) {
+task<Status> MetadataLog::remove_marker(std::string_view file_name) {
   const auto removed = co_await files_.remove(fmt::format("{}/{}", directory(), file_name));
   if (!removed && removed.error().error_number != ENOENT) co_return fail(removed.error().message());
-  co_return Done{};
+  co_return Status{};
 }
 
-task<Done> MetadataLog::set_mark(std::string_view file_name) {
+task<Status> MetadataLog::create_marker(std::string_view file_name) {
   const auto written =
       co_await runtime::write_file_atomically(files_, fmt::format("{}/{}", directory(), file_name), {});
   if (!written) co_return fail(written.error().message());
-  co_return Done{};
+  co_return Status{};
 }
 
 // --- log ---
@@ -207,17 +208,17 @@ task<result<bool, std::string>> MetadataLog::replay_segment(std::string path, Of
       continue;
     }
     if (step != storage::ScanStep::batch) co_return scanner.next_position() == *size_bytes;
-    if (scanner.header().base_offset != next || !protocol::is_crc_right_in_any_magic(scanner.bytes())) co_return false;
+    if (scanner.header().base_offset != next || !protocol::is_crc_valid_any_magic(scanner.bytes())) co_return false;
     next = scanner.header().next_offset();
     if (next <= from) continue;
-    MOLDAU_CO_TRY(const raft::BatchesRead read, raft::read_batches(scanner.bytes()));
+    MOLDAU_CO_TRY(const raft::ParsedBatches read, raft::read_batches(scanner.bytes()));
     for (const raft::MetadataBatch& batch : read.batches) MOLDAU_CO_CHECK(apply(batch));
   }
 }
 
-task<Done> MetadataLog::replay(Offset from, const Apply& apply) {
+task<Status> MetadataLog::replay(Offset from, const Apply& apply) {
   const auto entries = co_await files_.list(directory());
-  if (!entries && entries.error().error_number == ENOENT) co_return Done{};
+  if (!entries && entries.error().error_number == ENOENT) co_return Status{};
   if (!entries) co_return fail(entries.error().message());
   std::vector<Offset> segments;
   for (const runtime::DirectoryEntry& entry : *entries)
@@ -225,26 +226,26 @@ task<Done> MetadataLog::replay(Offset from, const Apply& apply) {
         name && name->kind == storage::FileKind::log && name->stage == storage::FileStage::live)
       segments.push_back(name->base_offset);
   std::ranges::sort(segments);
-  if (!segments.empty()) read_to_ = segments.front();
+  if (!segments.empty()) replayed_end_ = segments.front();
   for (size_t i = 0; i < segments.size(); ++i) {
     if (i + 1 < segments.size() && segments[i + 1] <= from) {
-      read_to_ = segments[i + 1];
+      replayed_end_ = segments[i + 1];
       continue;
     }
     const std::string path = storage::file_path(directory(), segments[i], storage::FileKind::log);
-    MOLDAU_CO_TRY(const bool goes_on, co_await replay_segment(path, from, read_to_, apply));
-    if (!goes_on) break;
+    MOLDAU_CO_TRY(const bool is_intact, co_await replay_segment(path, from, replayed_end_, apply));
+    if (!is_intact) break;
   }
-  co_return Done{};
+  co_return Status{};
 }
 
 task<result<void, AppendFailure>> MetadataLog::append(ByteView batches, LeaderEpoch epoch) {
-  const int64_t began_ms = options_.environment->uptime_ms();
-  writing_since_ms_ = began_ms;
+  const int64_t start_ms = options_.environment->uptime_ms();
+  writing_since_ms_ = start_ms;
   auto appended = co_await append_and_flush(batches, epoch);
   writing_since_ms_.reset();
   written_ms_ = options_.environment->uptime_ms();
-  times_ = {.last_ms = written_ms_ - began_ms, .last_end = log_->log_end_offset()};
+  times_ = {.last_ms = written_ms_ - start_ms, .last_end = log_->log_end_offset()};
   co_return appended;
 }
 
@@ -260,33 +261,33 @@ task<result<void, AppendFailure>> MetadataLog::append_and_flush(ByteView batches
   const Offset before = log_->log_end_offset();
   if (const auto appended = co_await log_->append_as_follower(batches, epoch); !appended) {
     // A full disk leaves the log unchanged, and later appends may succeed.
-    const bool is_undone = !log_->is_offline() && log_->log_end_offset() == before;
-    co_return fail(AppendFailure{appended.error().message, is_undone});
+    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == before;
+    co_return fail(AppendFailure{appended.error().message, is_retriable});
   }
   if (MOLDAU_MUTANT("unflushed-metadata-confirmed")) co_return result<void, AppendFailure>{};
   if (const auto flushed = co_await log_->flush(); !flushed) {
     // There was no space for the indexes. The batches have not been exposed yet, so they can be rolled back. Even if
     // the truncation cannot write its checkpoints, the batches are removed, and the next append writes the checkpoints.
     if (!log_->is_offline()) (void)co_await log_->truncate_to(before);
-    const bool is_undone = !log_->is_offline() && log_->log_end_offset() == before;
-    co_return fail(AppendFailure{flushed.error().message, is_undone});
+    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == before;
+    co_return fail(AppendFailure{flushed.error().message, is_retriable});
   }
   co_return result<void, AppendFailure>{};
 }
 
-task<result<void, AppendFailure>> MetadataLog::append_copy(ByteView batches, LeaderEpoch epoch) {
+task<result<void, AppendFailure>> MetadataLog::append_without_flush(ByteView batches, LeaderEpoch epoch) {
   const Offset before = log_->log_end_offset();
   if (const auto appended = co_await log_->append_as_follower(batches, epoch); !appended) {
-    const bool is_undone = !log_->is_offline() && log_->log_end_offset() == before;
-    co_return fail(AppendFailure{appended.error().message, is_undone});
+    const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == before;
+    co_return fail(AppendFailure{appended.error().message, is_retriable});
   }
   co_return result<void, AppendFailure>{};
 }
 
 Offset MetadataLog::truncation_offset(raft::Observer::Truncate leader) const {
-  const auto own = log_->end_offset_for_epoch(leader.epoch);
-  if (!own) return log_->log_start_offset();
-  return own->epoch == leader.epoch ? std::min(own->end_offset, leader.end_offset) : own->end_offset;
+  const auto local = log_->end_offset_for_epoch(leader.epoch);
+  if (!local) return log_->log_start_offset();
+  return local->epoch == leader.epoch ? std::min(local->end_offset, leader.end_offset) : local->end_offset;
 }
 
 task<result<Offset, std::string>> MetadataLog::truncate_to(Offset offset) {
@@ -294,10 +295,10 @@ task<result<Offset, std::string>> MetadataLog::truncate_to(Offset offset) {
   co_return log_->log_end_offset();
 }
 
-task<Done> MetadataLog::begin_behind(raft::SnapshotId id) {
-  const auto begun = co_await log_->truncate_fully_and_start_at(id.end_offset);
-  if (!begun) co_return fail(begun.error().message);
-  co_return Done{};
+task<Status> MetadataLog::truncate_to_snapshot(raft::SnapshotId id) {
+  const auto truncated = co_await log_->truncate_fully_and_start_at(id.end_offset);
+  if (!truncated) co_return fail(truncated.error().message);
+  co_return Status{};
 }
 
 raft::LeaderLog MetadataLog::describe() const {
@@ -308,7 +309,7 @@ raft::LeaderLog MetadataLog::describe() const {
   for (const raft::SnapshotId id : snapshot_ids_) {
     if (id.end_offset == Offset(0)) continue;
     if (id.end_offset == log.start) log.start_snapshot = id;
-    log.newest_snapshot = id;
+    log.latest_snapshot = id;
   }
   log.end_of_epoch = [this](LeaderEpoch epoch) -> std::optional<raft::EpochEnd> {
     const auto end = log_->end_offset_for_epoch(epoch);
@@ -322,7 +323,8 @@ task<storage::log_result<storage::ReadInfo>> MetadataLog::read(Offset from, uint
   const auto isolation = MOLDAU_MUTANT("unflushed-metadata-served") ? storage::ReadIsolation::log_end
                                                                     : storage::ReadIsolation::high_watermark;
   auto read = co_await log_->read(from, max_bytes, true, isolation);
-  if (!read && read.error().code == protocol::ErrorCode::corrupt_message && on_damage) on_damage(read.error().message);
+  if (!read && read.error().code == protocol::ErrorCode::corrupt_message && on_corruption)
+    on_corruption(read.error().message);
   co_return read;
 }
 

@@ -22,7 +22,7 @@
 
 namespace moldau::quorum {
 
-struct SnapshotRead {
+struct LoadedSnapshot {
   raft::SnapshotId id;
   std::optional<raft::Snapshot> snapshot;  // null if there is no snapshot
 };
@@ -35,7 +35,7 @@ struct SnapshotFile {
 
 struct AppendFailure {
   std::string message;
-  bool is_undone = false;  // the log is unchanged and still writable
+  bool is_retriable = false;  // the log is unchanged and still writable
 };
 
 // metadata.max.retention.bytes and metadata.max.retention.ms; negative means no limit.
@@ -49,12 +49,12 @@ class MetadataLog {
   // Checks an existing log for corruption. `options` must be complete except for `open_files`. The error includes
   // advice for the operator.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataLog>, std::string>> open(
-      storage::LogOptions options, bool compares_epochs = false);
+      storage::LogOptions options, bool verify_epochs = false);
 
   // Called with an error message when corruption is found while serving another node.
-  std::function<void(const std::string&)> on_damage;
+  std::function<void(const std::string&)> on_corruption;
 
-  [[nodiscard]] runtime::task<result<SnapshotRead, std::string>> newest_snapshot() const;
+  [[nodiscard]] runtime::task<result<LoadedSnapshot, std::string>> latest_snapshot() const;
   [[nodiscard]] runtime::task<result<std::optional<raft::QuorumState>, std::string>> read_state() const;
   // Calls `apply` with each batch that ends after `from`, in order. Skips a torn final batch left by a crash.
   using Apply = std::function<result<void, std::string>(const raft::MetadataBatch&)>;
@@ -63,30 +63,30 @@ class MetadataLog {
   // Opens the log for writing, creating it if needed. The log end offset must equal `end`, the end of the replay; if
   // the latest snapshot is ahead of the log, the log restarts at the snapshot's end offset. Call this before the
   // functions below.
-  [[nodiscard]] runtime::task<result<void, std::string>> begin(Offset end);
+  [[nodiscard]] runtime::task<result<void, std::string>> open_for_writing(Offset end);
 
   // Replaces quorum-state atomically and syncs it.
   [[nodiscard]] runtime::task<result<void, std::string>> write_state(std::string text);
 
   // Markers are empty files that flag a property of the log: raft::sole_voter_file_name, and raft::blank_log_file_name
   // for a log that may be missing acknowledged records, as after a disk replacement (see raft::Elections).
-  [[nodiscard]] runtime::task<bool> has_mark(std::string_view file_name) const;
-  [[nodiscard]] runtime::task<result<void, std::string>> remove_mark(std::string_view file_name);
-  [[nodiscard]] runtime::task<result<void, std::string>> set_mark(std::string_view file_name);
+  [[nodiscard]] runtime::task<bool> has_marker(std::string_view file_name) const;
+  [[nodiscard]] runtime::task<result<void, std::string>> remove_marker(std::string_view file_name);
+  [[nodiscard]] runtime::task<result<void, std::string>> create_marker(std::string_view file_name);
 
   // Appends batches and flushes them.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch);
   // Appends without flushing, for observers, whose logs do not count toward the high watermark.
-  [[nodiscard]] runtime::task<result<void, AppendFailure>> append_copy(ByteView batches, LeaderEpoch epoch);
+  [[nodiscard]] runtime::task<result<void, AppendFailure>> append_without_flush(ByteView batches, LeaderEpoch epoch);
   [[nodiscard]] Offset end() const { return log_->log_end_offset(); }
   // The offset at which this log diverges from the leader's, given the leader's diverging epoch and its end offset.
   [[nodiscard]] Offset truncation_offset(raft::Observer::Truncate leader) const;
   // Returns the new log end offset.
   [[nodiscard]] runtime::task<result<Offset, std::string>> truncate_to(Offset offset);
   // Truncates the log fully and restarts it at the end offset of a snapshot, which must be on disk.
-  [[nodiscard]] runtime::task<result<void, std::string>> begin_behind(raft::SnapshotId id);
+  [[nodiscard]] runtime::task<result<void, std::string>> truncate_to_snapshot(raft::SnapshotId id);
   // Lets other nodes fetch records below `end`. They must be flushed, unless only observers fetch from this node.
-  void serve_until(Offset end) { log_->update_high_watermark(end); }
+  void set_fetchable_end(Offset end) { log_->update_high_watermark(end); }
 
   [[nodiscard]] runtime::task<result<void, std::string>> write_snapshot(raft::SnapshotId id, Bytes bytes);
   // Deletes old snapshots and the log below the oldest retained snapshot (KIP-630). Always retains the latest snapshot.
@@ -120,7 +120,7 @@ class MetadataLog {
   // tail.
   [[nodiscard]] runtime::task<result<bool, std::string>> replay_segment(std::string path, Offset from, Offset& next,
                                                                         const Apply& apply);
-  [[nodiscard]] runtime::task<result<raft::SnapshotFound, std::string>> describe_snapshot(raft::SnapshotId id) const;
+  [[nodiscard]] runtime::task<result<raft::SnapshotInfo, std::string>> describe_snapshot(raft::SnapshotId id) const;
   [[nodiscard]] runtime::task<result<std::vector<raft::SnapshotId>, std::string>> snapshots() const;
   [[nodiscard]] std::string path_of(raft::SnapshotId id) const;
 
@@ -136,8 +136,8 @@ class MetadataLog {
   std::optional<int64_t> writing_since_ms_;     // this and the next field are uptimes
   int64_t written_ms_ = 0;
   WriteTimes times_;
-  Offset read_to_{0};                           // the log end offset found by replay()
-  std::vector<raft::SnapshotFound> described_;  // cached snapshot sizes and timestamps
+  Offset replayed_end_{0};                          // the log end offset found by replay()
+  std::vector<raft::SnapshotInfo> snapshot_infos_;  // cached snapshot sizes and timestamps
 };
 
 }  // namespace moldau::quorum

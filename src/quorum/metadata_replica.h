@@ -26,9 +26,10 @@ struct MetadataReplicaOptions {
   int64_t retry_backoff_ms = 100;
   // Called when the shards have applied everything that the leader had committed at `request_time_us`. The request time
   // is used because the response may be stale if this process was paused.
-  std::function<void(int64_t request_time_us)> on_current;
-  std::function<void(const std::string&)> fail;  // called once, with a message, if replication fails permanently
-  LeaderWatch* watch = nullptr;                  // null on a broker-only node
+  std::function<void(int64_t request_time_us)> on_up_to_date;
+  std::function<void(const std::string&)>
+      on_fatal_error;            // called once, with a message, if replication fails permanently
+  LeaderWatch* watch = nullptr;  // null on a broker-only node
 };
 
 class MetadataReplica {
@@ -37,32 +38,32 @@ class MetadataReplica {
   MetadataReplica(runtime::Environment& environment, MetadataState& state, MetadataReplicaOptions options);
 
   // Starts fetching in the background.
-  void follow() { background_.spawn(fetch_until_stopped()); }
+  void start() { background_.spawn(fetch_until_stopped()); }
   // Waits until the image has reached a high watermark reported by the leader. Returns false on timeout or shutdown.
-  [[nodiscard]] runtime::task<bool> caught_up(int64_t deadline_us);
+  [[nodiscard]] runtime::task<bool> wait_until_caught_up(int64_t deadline_us);
 
   // The active controller; null while it is unknown.
   [[nodiscard]] const std::optional<raft::Server>& leader() const { return observer_.leader(); }
 
   // The error from the last fetch; empty if it succeeded.
-  [[nodiscard]] const std::string& problem() const { return last_problem_; }
+  [[nodiscard]] const std::string& last_error() const { return last_error_; }
 
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  using Done = result<void, std::string>;
+  using Status = result<void, std::string>;
 
   runtime::task<void> fetch_until_stopped();
-  [[nodiscard]] runtime::task<Done> fetch_once(client::BrokerConnection& connection);
-  [[nodiscard]] runtime::task<Done> append(raft::Observer::Append append, int64_t asked_us);
-  [[nodiscard]] runtime::task<Done> download(client::BrokerConnection& connection, raft::SnapshotId id);
+  [[nodiscard]] runtime::task<Status> fetch_once(client::BrokerConnection& connection);
+  [[nodiscard]] runtime::task<Status> append(raft::Observer::Append append, int64_t request_time_us);
+  [[nodiscard]] runtime::task<Status> download(client::BrokerConnection& connection, raft::SnapshotId id);
   [[nodiscard]] std::vector<raft::Server> known_servers() const;
-  [[nodiscard]] runtime::task<bool> may_go_on();
-  void lose_leader();
-  runtime::task<void> note_epoch();
+  [[nodiscard]] runtime::task<bool> confirm_epoch();
+  void on_leader_lost();
+  runtime::task<void> persist_epoch();
   // Backs off after a retriable error; returns any other error.
-  [[nodiscard]] runtime::task<Done> handle(AppendFailure failure);
-  runtime::task<void> retry_later(std::string why);
+  [[nodiscard]] runtime::task<Status> handle_failure(AppendFailure failure);
+  runtime::task<void> retry_later(std::string reason);
 
   MetadataState& state_;
   MetadataReplicaOptions options_;
@@ -70,13 +71,13 @@ class MetadataReplica {
   ControllerConnection connection_;
   Offset high_watermark_{-1};      // the leader's, capped at the local log end offset; -1 if unknown
   bool is_caught_up_ = false;      // at least once since startup
-  bool was_cut_off_ = false;       // during the last fetch
+  bool was_disconnected_ = false;  // during the last fetch
   LeaderEpoch written_epoch_{-1};  // last epoch written to quorum-state; observers only
-  std::string last_problem_;
-  std::string logged_problem_;
+  std::string last_error_;
+  std::string logged_error_;
   int64_t next_warning_us_ = 0;
   runtime::Signal advanced_;
-  runtime::Signal stop_asked_;
+  runtime::Signal stop_requested_;
   bool stopping_ = false;
   runtime::Scope background_;
 };

@@ -12,16 +12,16 @@ const std::vector<std::string> small_log = {"log.dirs=/a", "metadata.log.dir=/a"
                                             "metadata.log.max.record.bytes.between.snapshots=20000",
                                             "metadata.max.retention.bytes=60000"};
 
-struct OnDisk {
+struct MetadataDiskUsage {
   uint64_t bytes = 0;
   size_t files = 0;
   size_t snapshots = 0;
   bool has_first_segment = false;
 };
 
-task<OnDisk> measure(runtime::FileSystem& files) {
+task<MetadataDiskUsage> measure(runtime::FileSystem& files) {
   const std::string directory = "/a/__cluster_metadata-0";
-  OnDisk found;
+  MetadataDiskUsage found;
   const auto entries = co_await files.list(directory);
   if (!entries) co_return found;
   for (const runtime::DirectoryEntry& entry : *entries) {
@@ -43,7 +43,7 @@ task<void> set_retention(TestBroker& broker, std::string value) {
   auto& config = resource.configs.emplace_back();
   config.name = "retention.ms";
   config.value = std::move(value);
-  const auto response = co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(std::move(request));
+  const auto response = co_await broker.send<protocol::IncrementalAlterConfigsResponse>(std::move(request));
   EXPECT_EQ(response.responses.at(0).error_code, protocol::ErrorCode::none);
 }
 
@@ -68,7 +68,7 @@ TEST(MetadataRetention, disk_usage_stays_bounded_and_state_survives_restart) {
           }
           // Deleted segments are removed after a one-minute delay.
           co_await runtime::sleep_ms(120'000);
-          const OnDisk found = co_await measure(broker.broker().replicas.environment.files());
+          const MetadataDiskUsage found = co_await measure(broker.broker().replicas.environment.files());
           EXPECT_LT(found.bytes, 100'000u);
           EXPECT_LT(found.files, 60u);
           EXPECT_GE(found.snapshots, 1u);

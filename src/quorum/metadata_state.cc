@@ -13,7 +13,7 @@
 namespace moldau::quorum {
 
 using runtime::task;
-using Done = result<void, std::string>;
+using Status = result<void, std::string>;
 
 static std::unique_ptr<controller::Controller> make_controller(
     const std::optional<controller::ControllerOptions>& options, const metadata::MetadataImagePtr& start) {
@@ -28,7 +28,7 @@ MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOpti
       controller_(make_controller(options_.controller, start)),
       loader_(start),
       image_(std::move(start)),
-      feed_(options_.steps),
+      publisher_(options_.steps),
       committed_end_(history_.end()) {}
 
 // --- startup ---
@@ -36,7 +36,7 @@ MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOpti
 task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(MetadataStateOptions options,
                                                                               bool is_replaced) {
   MOLDAU_CO_TRY(std::unique_ptr<MetadataLog> log, co_await MetadataLog::open(options.log, options.has_peers));
-  MOLDAU_CO_TRY(const SnapshotRead newest, co_await log->newest_snapshot());
+  MOLDAU_CO_TRY(const LoadedSnapshot newest, co_await log->latest_snapshot());
   MOLDAU_CO_TRY(raft::LogHistory history,
                 raft::LogHistory::open(options.snapshots, newest.snapshot ? &*newest.snapshot : nullptr, newest.id));
   MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(newest));
@@ -45,42 +45,43 @@ task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(Me
   MOLDAU_CO_CHECK(co_await opened->check_cluster_id());
   MOLDAU_CO_CHECK(co_await opened->read_quorum_state());
   if (newest.snapshot && newest.id.end_offset == Offset(0)) {
-    MOLDAU_CO_TRY(opened->first_records_, decode_records(newest.snapshot->records));
+    MOLDAU_CO_TRY(opened->bootstrap_records_, decode_records(newest.snapshot->records));
   }
   opened->loader().set_kraft_version(opened->history_.quorum().kraft_version);
-  MOLDAU_CO_CHECK(co_await opened->log_->replay(
-      opened->history_.end(), [&opened](const raft::MetadataBatch& batch) { return opened->take(batch); }));
+  MOLDAU_CO_CHECK(co_await opened->log_->replay(opened->history_.end(), [&opened](const raft::MetadataBatch& batch) {
+    return opened->add_recovered_batch(batch);
+  }));
   MOLDAU_CO_CHECK(co_await opened->check_against_seal(is_replaced));
   co_return opened;
 }
 
 // Kafka's log files do not record the cluster ID, and logs from different clusters can have matching offsets and
 // epochs.
-task<Done> MetadataState::check_cluster_id() {
+task<Status> MetadataState::check_cluster_id() {
   const auto file = co_await runtime::read_file(options_.log.environment->files(), cluster_id_path(), 4096);
-  const std::optional<std::string_view> named = file ? without_checksum(as_text(*file)) : std::nullopt;
-  has_cluster_id_ = named == options_.cluster_id + "\n";
-  if (!named || has_cluster_id_ || !options_.has_peers) co_return Done{};
+  const std::optional<std::string_view> stored_id = file ? without_checksum(as_text(*file)) : std::nullopt;
+  has_cluster_id_ = stored_id == options_.cluster_id + "\n";
+  if (!stored_id || has_cluster_id_ || !options_.has_peers) co_return Status{};
   co_return fail(
       fmt::format("the metadata log in {} has a different cluster ID than meta.properties. Restore the correct log; "
                   "or, if the cluster ID was changed intentionally, remove {}",
                   options_.log.directory, cluster_id_path()));
 }
 
-task<Done> MetadataState::read_quorum_state() {
+task<Status> MetadataState::read_quorum_state() {
   if (controller_)
     progress_ = co_await SealedProgress::read(options_.log.environment->files(), options_.log.health->path());
   const std::optional<raft::QuorumState> sealed = progress_ ? progress_->seal().state : std::nullopt;
-  auto in_file = co_await log_->read_state();
-  if (!in_file && !sealed) co_return fail(std::move(in_file.error()));
-  if (!in_file) log_warning("quorum-state cannot be read: using its copy in {}", progress_->path());
-  state_in_file_ = in_file.value_or(std::nullopt);
+  auto file_state = co_await log_->read_state();
+  if (!file_state && !sealed) co_return fail(std::move(file_state.error()));
+  if (!file_state) log_warning("quorum-state cannot be read: using its copy in {}", progress_->path());
+  state_in_file_ = file_state.value_or(std::nullopt);
   quorum_state_ = raft::newer_state(sealed, state_in_file_);
-  co_return Done{};
+  co_return Status{};
 }
 
-task<Done> MetadataState::check_against_seal(bool is_replaced) {
-  if (!progress_) co_return Done{};
+task<Status> MetadataState::check_against_seal(bool is_replaced) {
+  if (!progress_) co_return Status{};
   if (options_.has_peers && quorum_state_ && history_.last_epoch().value() > quorum_state_->leader_epoch)
     co_return fail(
         fmt::format("the metadata log in {} has leader epoch {}, but this node has never been in an epoch above {}",
@@ -91,51 +92,52 @@ task<Done> MetadataState::check_against_seal(bool is_replaced) {
                                options_.log.directory, quorum_state_->leader_epoch));
   const raft::VoterSeal& seal = progress_->seal();
   // On a single controller, the caller reports an empty log with a more specific error.
-  const bool is_left_to_owner = !options_.has_peers && options_.has_partitions && history_.end() == Offset(0);
-  if (is_behind() && !is_replaced && !is_left_to_owner)
+  const bool is_reported_by_caller = !options_.has_peers && options_.has_partitions && history_.end() == Offset(0);
+  if (is_behind() && !is_replaced && !is_reported_by_caller)
     co_return fail(fmt::format(
         "the metadata log in {} ends at offset {}, but everything below offset {} was committed. Nothing was changed. "
         "Restore the directory from a backup; or, to continue without the missing changes, remove {}",
         options_.log.directory, history_.end(), seal.committed_end, progress_->path()));
-  const bool has_forgotten =
+  const bool has_lost_state =
       history_.end() < seal.flushed_end || (history_.end() > Offset(0) ? !quorum_state_ : options_.has_partitions);
   if (options_.has_peers && progress_->is_copy())
     log_warning(
         "{} was copied or restored from a backup. Until this node has caught up with a leader, its vote counts only in "
         "unanimous elections",
         options_.log.health->path());
-  is_blank_ = co_await log_->has_mark(raft::blank_log_file_name) ||
-              (options_.has_peers && (is_replaced || has_forgotten || progress_->is_copy()));
-  co_return Done{};
+  is_blank_ = co_await log_->has_marker(raft::blank_log_file_name) ||
+              (options_.has_peers && (is_replaced || has_lost_state || progress_->is_copy()));
+  co_return Status{};
 }
 
-task<Done> MetadataState::save_quorum_state(raft::QuorumState state) {
-  if (progress_) MOLDAU_CO_CHECK(co_await progress_->note_state(state));
+task<Status> MetadataState::save_quorum_state(raft::QuorumState state) {
+  if (progress_) MOLDAU_CO_CHECK(co_await progress_->save_state(state));
   co_return co_await log_->write_state(raft::write_quorum_state(state));
 }
 
-Done MetadataState::take(const raft::MetadataBatch& batch) {
+Status MetadataState::add_recovered_batch(const raft::MetadataBatch& batch) {
   MOLDAU_CHECK(history_.append(batch));
   pending_.push_back({batch});
   return {};
 }
 
-task<Done> MetadataState::begin() {
-  MOLDAU_CO_CHECK(co_await log_->begin(history_.end()));
-  if (is_blank_ && !co_await log_->has_mark(raft::blank_log_file_name))
-    MOLDAU_CO_CHECK(co_await log_->set_mark(raft::blank_log_file_name));
+task<Status> MetadataState::open_for_writing() {
+  MOLDAU_CO_CHECK(co_await log_->open_for_writing(history_.end()));
+  if (is_blank_ && !co_await log_->has_marker(raft::blank_log_file_name))
+    MOLDAU_CO_CHECK(co_await log_->create_marker(raft::blank_log_file_name));
   if (options_.has_peers && !has_cluster_id_) {
     const auto written = co_await runtime::write_file_atomically(options_.log.environment->files(), cluster_id_path(),
                                                                  to_bytes(with_checksum(options_.cluster_id + "\n")));
     if (!written) log_warning("{}", written.error().message());
   }
   // After a crash, the log may contain records that were never flushed.
-  if (progress_) MOLDAU_CO_CHECK(co_await progress_->begin(std::min(progress_->seal().flushed_end, history_.end())));
+  if (progress_)
+    MOLDAU_CO_CHECK(co_await progress_->open_for_writing(std::min(progress_->seal().flushed_end, history_.end())));
   if (quorum_state_ != state_in_file_) MOLDAU_CO_CHECK(co_await save_quorum_state(*quorum_state_));
-  log_->serve_until(history_.end());
+  log_->set_fetchable_end(history_.end());
   history_.start_clock(wall_clock_ms());
   is_open_ = true;
-  co_return Done{};
+  co_return Status{};
 }
 
 // --- log ---
@@ -159,28 +161,29 @@ result<void, AppendFailure> MetadataState::check_continuation(const std::vector<
   return {};
 }
 
-task<result<void, AppendFailure>> MetadataState::append(ByteView batches, LeaderEpoch epoch, bool flushes) {
+task<result<void, AppendFailure>> MetadataState::append(ByteView batches, LeaderEpoch epoch, bool flush) {
   const auto read = raft::read_batches(batches);
   if (!read)
     co_return fail(AppendFailure{"the leader's records are corrupt: " + read.error(),
                                  !MOLDAU_MUTANT("damaged-leader-ends-followers")});
   MOLDAU_CO_CHECK(check_continuation(read->batches, epoch));
-  const ByteView whole = batches.first(read->valid_bytes);
-  if (const auto appended = flushes ? co_await log_->append(whole, epoch) : co_await log_->append_copy(whole, epoch);
+  const ByteView complete_batches = batches.first(read->valid_bytes);
+  if (const auto appended = flush ? co_await log_->append(complete_batches, epoch)
+                                  : co_await log_->append_without_flush(complete_batches, epoch);
       !appended)
     co_return fail(appended.error());
   for (const raft::MetadataBatch& batch : read->batches) {
     // A leader's history already includes its own batches.
     if (batch.base_offset >= history_.end())
-      if (const Done taken = history_.append(batch); !taken) co_return fail(AppendFailure{taken.error()});
+      if (const Status recorded = history_.append(batch); !recorded) co_return fail(AppendFailure{recorded.error()});
     pending_.push_back({batch});
   }
-  if (progress_ && flushes) progress_->note_flushed(log_->end());
-  log_->serve_until(history_.end());
+  if (progress_ && flush) progress_->record_flushed(log_->end());
+  log_->set_fetchable_end(history_.end());
   co_return result<void, AppendFailure>{};
 }
 
-Done MetadataState::replay(Pending& next) {
+Status MetadataState::replay(PendingBatch& next) {
   const raft::MetadataBatch& batch = next.batch;
   ++replayed_;
   if (batch.is_control) {
@@ -191,38 +194,38 @@ Done MetadataState::replay(Pending& next) {
                                    ? controller_->replay(records, batch.base_offset, batch.epoch, batch.timestamp_ms)
                                    : loader_.load(records, batch.base_offset, batch.epoch, batch.timestamp_ms));
   }
-  next.is_whole = !loader().is_in_transaction();
+  next.is_complete = !loader().is_in_transaction();
   return {};
 }
 
-Done MetadataState::replay_all() {
+Status MetadataState::replay_all() {
   while (replayed_ < pending_.size()) MOLDAU_CHECK(replay(pending_[replayed_]));
   return {};
 }
 
-Done MetadataState::commit(Offset high_watermark) {
-  const bool takes_all = MOLDAU_MUTANT("uncommitted-metadata-applied");
+Status MetadataState::commit(Offset high_watermark) {
+  const bool apply_uncommitted = MOLDAU_MUTANT("uncommitted-metadata-applied");
   size_t in_image = 0;
   for (size_t i = 0; i < pending_.size(); ++i) {
-    Pending& next = pending_[i];
-    if (next.batch.next_offset() > high_watermark && !takes_all) break;
+    PendingBatch& next = pending_[i];
+    if (next.batch.next_offset() > high_watermark && !apply_uncommitted) break;
     if (i == replayed_) MOLDAU_CHECK(replay(next));
     committed_end_ = std::max(committed_end_, next.batch.next_offset());
-    if (next.is_whole) in_image = i + 1;
+    if (next.is_complete) in_image = i + 1;
     if (!next.published) continue;
     image_ = next.published->image;
-    feed_.publish(std::move(*next.published));
+    publisher_.publish(std::move(*next.published));
   }
   pending_.erase(pending_.begin(), pending_.begin() + static_cast<ptrdiff_t>(in_image));
   replayed_ -= in_image;
-  if (progress_) progress_->note_committed(std::min(committed_end_, progress_->seal().flushed_end));
+  if (progress_) progress_->record_committed(std::min(committed_end_, progress_->seal().flushed_end));
   advanced_.notify_all();
   return {};
 }
 
 // Discards state replayed past the committed image. The remaining batches are replayed again when needed.
-void MetadataState::start_loading_from_image() {
-  for (Pending& pending : pending_) pending.published.reset();
+void MetadataState::reset_loader() {
+  for (PendingBatch& pending : pending_) pending.published.reset();
   replayed_ = 0;
   if (controller_) controller_ = make_controller(options_.controller, image_);
   loader_ = metadata::MetadataLoader(image_);
@@ -232,15 +235,16 @@ void MetadataState::start_loading_from_image() {
 result<void, AppendFailure> MetadataState::check_truncation(Offset end, LeaderEpoch epoch) const {
   // On a broker, or after `moldau storage take-over`, the leader's log is authoritative. Even then, applied records
   // cannot be rolled back without a restart.
-  const bool is_accepted = !progress_ || epoch.value() - history_.last_epoch().value() >= raft::take_over_epochs / 2;
-  if (is_accepted && end < committed_end_)
+  const bool is_leader_authoritative =
+      !progress_ || epoch.value() - history_.last_epoch().value() >= raft::take_over_epochs / 2;
+  if (is_leader_authoritative && end < committed_end_)
     return fail(AppendFailure{
         fmt::format("the leader's log diverges at offset {}, but this node has applied all records below offset {}. "
                     "The controllers have lost committed metadata. Restart this node to adopt their state",
                     end, committed_end_)});
   const Offset committed =
       std::max(committed_end_, std::min(progress_ ? progress_->seal().committed_end : Offset(0), history_.end()));
-  if (is_accepted || end >= committed || MOLDAU_MUTANT("committed-metadata-truncated")) return {};
+  if (is_leader_authoritative || end >= committed || MOLDAU_MUTANT("committed-metadata-truncated")) return {};
   return fail(AppendFailure{fmt::format("the metadata quorum leader is missing committed offsets {} to {}; refusing to "
                                         "truncate. To keep them, stop the other controllers and start them with empty "
                                         "metadata logs. To accept their loss, stop this node and remove {}",
@@ -251,58 +255,59 @@ result<void, AppendFailure> MetadataState::check_truncation(Offset end, LeaderEp
 task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Truncate leader, LeaderEpoch epoch) {
   const Offset offset = log_->truncation_offset(leader);
   MOLDAU_CO_CHECK(check_truncation(offset, epoch));
-  if (progress_ && offset < history_.end()) progress_->note_truncation(offset);
+  if (progress_ && offset < history_.end()) progress_->record_truncation(offset);
   const auto truncated = co_await log_->truncate_to(offset);
   if (!truncated) co_return fail(AppendFailure{truncated.error()});
   const Offset end = *truncated;
   history_.truncate(end);
   while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
   // A former leader has replayed uncommitted records. If any were truncated, rebuild the controller's state.
-  if (replayed_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) start_loading_from_image();
+  if (replayed_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) reset_loader();
   co_return result<void, AppendFailure>{};
 }
 
-task<result<void, AppendFailure>> MetadataState::start_from(raft::SnapshotId id, Bytes snapshot, LeaderEpoch epoch) {
+task<result<void, AppendFailure>> MetadataState::install_snapshot(raft::SnapshotId id, Bytes snapshot,
+                                                                  LeaderEpoch epoch) {
   MOLDAU_CO_CHECK(check_truncation(id.end_offset, epoch));
   auto read = raft::read_snapshot(snapshot);
   if (!read) co_return fail(AppendFailure{"the leader's snapshot is corrupt: " + read.error(), true});
-  if (const Done loaded = co_await load_snapshot({id, std::move(*read)}, std::move(snapshot)); !loaded)
+  if (const Status loaded = co_await load_snapshot({id, std::move(*read)}, std::move(snapshot)); !loaded)
     co_return fail(AppendFailure{loaded.error()});
   co_return result<void, AppendFailure>{};
 }
 
 // Persists the snapshot before deleting the log that it replaces. After a crash in between, recovery finds both and
 // restarts the log at the snapshot's end offset.
-task<Done> MetadataState::load_snapshot(SnapshotRead read, Bytes bytes) {
+task<Status> MetadataState::load_snapshot(LoadedSnapshot read, Bytes bytes) {
   const raft::SnapshotId id = read.id;
   MOLDAU_CO_TRY(raft::LogHistory history, raft::LogHistory::open(options_.snapshots, &*read.snapshot, id));
   MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(read));
-  if (progress_ && id.end_offset < history_.end()) progress_->note_truncation(id.end_offset);
+  if (progress_ && id.end_offset < history_.end()) progress_->record_truncation(id.end_offset);
   MOLDAU_CO_CHECK(co_await log_->write_snapshot(id, std::move(bytes)));
-  MOLDAU_CO_CHECK(co_await log_->begin_behind(id));
-  if (progress_) progress_->note_flushed(id.end_offset);
+  MOLDAU_CO_CHECK(co_await log_->truncate_to_snapshot(id));
+  if (progress_) progress_->record_flushed(id.end_offset);
   history_ = std::move(history);
   history_.start_clock(wall_clock_ms());
   pending_.clear();
   committed_end_ = id.end_offset;
   metadata::PublishedMetadata published{image, metadata::changes_between(*image_, *image)};
   image_ = std::move(image);
-  start_loading_from_image();
-  feed_.publish(std::move(published));
+  reset_loader();
+  publisher_.publish(std::move(published));
   advanced_.notify_all();
-  co_return Done{};
+  co_return Status{};
 }
 
 // --- waiting, maintenance and shutdown ---
 
-task<bool> MetadataState::reached(Offset offset, int64_t deadline_us) {
+task<bool> MetadataState::wait_for_offset(Offset offset, int64_t deadline_us) {
   while (committed_end_ <= offset && !stopping_)
     if (!co_await advanced_.wait_until(deadline_us)) break;
   co_return committed_end_ > offset;
 }
 
 task<void> MetadataState::maintain() {
-  const runtime::Mutex::Held held = co_await changing_.lock();
+  const runtime::Mutex::Guard guard = co_await log_mutex_.lock();
   // A snapshot cannot contain a partial metadata transaction (KIP-868).
   const bool is_in_transaction = !pending_.empty() && pending_.front().batch.base_offset < committed_end_;
   if (!is_open_ || stopping_ || is_in_transaction) co_return;
@@ -312,8 +317,8 @@ task<void> MetadataState::maintain() {
 task<void> MetadataState::stop() {
   stopping_ = true;
   advanced_.notify_all();
-  co_await feed_.stop();
-  const runtime::Mutex::Held held = co_await changing_.lock();
+  co_await publisher_.stop();
+  const runtime::Mutex::Guard guard = co_await log_mutex_.lock();
   co_await log_->close();
 }
 

@@ -24,7 +24,7 @@ struct MetadataStateOptions {
   storage::LogOptions log;  // for __cluster_metadata-0; `open_files` is left unset
   MetadataRetention retention;
   raft::SnapshotPolicy snapshots;
-  Feed::Steps steps;                                        // deliver an image to the node's shards
+  MetadataPublisher::Steps steps;                           // deliver an image to the node's shards
   std::optional<controller::ControllerOptions> controller;  // null on a broker-only node
   bool has_peers = false;                                   // other controllers may be able to restore a corrupt log
   std::string cluster_id;
@@ -33,23 +33,23 @@ struct MetadataStateOptions {
 
 class MetadataState {
  public:
-  using Done = result<void, std::string>;
+  using Status = result<void, std::string>;
 
   // Reads the latest snapshot and the log after it, without writing anything. The error includes advice for the
   // operator. `is_replaced`: a corrupt log has just been moved aside, so records are known to be missing.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataState>, std::string>> open(
       MetadataStateOptions options, bool is_replaced = false);
   // Opens the log for writing.
-  [[nodiscard]] runtime::task<Done> begin();
+  [[nodiscard]] runtime::task<Status> open_for_writing();
 
   // The records that formatting wrote to the bootstrap snapshot: a new cluster's feature levels (Kafka 4.4). Like the
   // records in bootstrap.checkpoint, they are written at the start of the log.
-  [[nodiscard]] const metadata::MetadataRecords& first_records() const { return first_records_; }
+  [[nodiscard]] const metadata::MetadataRecords& bootstrap_records() const { return bootstrap_records_; }
   // The contents of the quorum-state file; null if there is none.
   [[nodiscard]] const std::optional<raft::QuorumState>& saved_quorum_state() const { return quorum_state_; }
 
   // Writes the quorum state, and returns once it is durable.
-  [[nodiscard]] runtime::task<Done> save_quorum_state(raft::QuorumState state);
+  [[nodiscard]] runtime::task<Status> save_quorum_state(raft::QuorumState state);
   // Whether the log may be missing acknowledged records (see raft::Elections), as determined at startup.
   [[nodiscard]] bool is_blank() const { return is_blank_; }
   // Whether the log is still missing records that this node once knew to be committed.
@@ -57,8 +57,8 @@ class MetadataState {
 
   [[nodiscard]] MetadataLog& log() { return *log_; }
   [[nodiscard]] raft::LogHistory& history() { return history_; }
-  [[nodiscard]] Feed& feed() { return feed_; }
-  [[nodiscard]] runtime::Mutex& changing() { return changing_; }
+  [[nodiscard]] MetadataPublisher& publisher() { return publisher_; }
+  [[nodiscard]] runtime::Mutex& log_mutex() { return log_mutex_; }
   // Only on controller nodes. Reflects the committed records or, after replay_all(), the whole log.
   [[nodiscard]] controller::Controller& controller() { return *controller_; }
   // The image of all records known to be committed.
@@ -67,21 +67,21 @@ class MetadataState {
 
   // Appends batches from the leader of `epoch`. Voters must set `flush`, because records must be durable before they
   // are acknowledged.
-  [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch, bool flushes);
+  [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch, bool flush);
   // Commits and publishes all records below the high watermark. An error is fatal to replication on this node.
-  [[nodiscard]] Done commit(Offset high_watermark);
+  [[nodiscard]] Status commit(Offset high_watermark);
   // Leader only: replays all records into the controller, committed or not, so that the next operation sees them.
   // Errors are as for commit().
-  [[nodiscard]] Done replay_all();
+  [[nodiscard]] Status replay_all();
   // Truncates the records that the leader of `epoch` does not have. If any of them are committed, changes nothing and
   // returns an error with advice for the operator; `is_retriable` is set unless the error is fatal.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> truncate(raft::Observer::Truncate leader, LeaderEpoch epoch);
   // Replaces the log with a snapshot from the leader. Errors are as for truncate(); a corrupt snapshot changes nothing.
-  [[nodiscard]] runtime::task<result<void, AppendFailure>> start_from(raft::SnapshotId id, Bytes snapshot,
-                                                                      LeaderEpoch epoch);
+  [[nodiscard]] runtime::task<result<void, AppendFailure>> install_snapshot(raft::SnapshotId id, Bytes snapshot,
+                                                                            LeaderEpoch epoch);
 
   // Returns once the image contains the record at `offset`, or the deadline has passed.
-  [[nodiscard]] runtime::task<bool> reached(Offset offset, int64_t deadline_us);
+  [[nodiscard]] runtime::task<bool> wait_for_offset(Offset offset, int64_t deadline_us);
   // Writes a snapshot if one is due, and applies retention. Call periodically.
   [[nodiscard]] runtime::task<void> maintain();
   [[nodiscard]] runtime::task<void> stop();
@@ -90,24 +90,24 @@ class MetadataState {
   MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOptions options, raft::LogHistory history,
                 metadata::MetadataImagePtr start);
   // A batch that is not yet in the image.
-  struct Pending {
+  struct PendingBatch {
     raft::MetadataBatch batch;
     // The resulting metadata; null if the batch is not yet replayed or only continues a metadata transaction.
     std::optional<metadata::PublishedMetadata> published;
-    bool is_whole = false;  // replayed, and leaves no metadata transaction open
+    bool is_complete = false;  // replayed, and leaves no metadata transaction open
   };
 
   [[nodiscard]] std::string cluster_id_path() const { return options_.log.directory + "/moldau.cluster"; }
-  [[nodiscard]] runtime::task<Done> check_cluster_id();
-  [[nodiscard]] runtime::task<Done> read_quorum_state();
-  [[nodiscard]] runtime::task<Done> check_against_seal(bool is_replaced);
+  [[nodiscard]] runtime::task<Status> check_cluster_id();
+  [[nodiscard]] runtime::task<Status> read_quorum_state();
+  [[nodiscard]] runtime::task<Status> check_against_seal(bool is_replaced);
   [[nodiscard]] result<void, AppendFailure> check_continuation(const std::vector<raft::MetadataBatch>& batches,
                                                                LeaderEpoch epoch) const;
   [[nodiscard]] result<void, AppendFailure> check_truncation(Offset end, LeaderEpoch epoch) const;
-  [[nodiscard]] runtime::task<Done> load_snapshot(SnapshotRead read, Bytes bytes);
-  [[nodiscard]] Done take(const raft::MetadataBatch& batch);
-  [[nodiscard]] Done replay(Pending& next);
-  void start_loading_from_image();
+  [[nodiscard]] runtime::task<Status> load_snapshot(LoadedSnapshot read, Bytes bytes);
+  [[nodiscard]] Status add_recovered_batch(const raft::MetadataBatch& batch);
+  [[nodiscard]] Status replay(PendingBatch& next);
+  void reset_loader();
   [[nodiscard]] metadata::MetadataLoader& loader() { return controller_ ? controller_->loader() : loader_; }
   [[nodiscard]] const metadata::MetadataLoader& loader() const { return controller_ ? controller_->loader() : loader_; }
   [[nodiscard]] int64_t wall_clock_ms() const { return options_.log.environment->wall_clock_ms(); }
@@ -118,17 +118,17 @@ class MetadataState {
   std::unique_ptr<controller::Controller> controller_;  // if null, `loader_` is used instead
   metadata::MetadataLoader loader_;
   metadata::MetadataImagePtr image_;  // committed
-  Feed feed_;
-  metadata::MetadataRecords first_records_;
+  MetadataPublisher publisher_;
+  metadata::MetadataRecords bootstrap_records_;
   std::optional<raft::QuorumState> quorum_state_;
   std::optional<raft::QuorumState> state_in_file_;
   std::optional<SealedProgress> progress_;  // controllers only
   bool is_blank_ = false;
   bool has_cluster_id_ = false;  // moldau.cluster holds this cluster's ID
-  std::deque<Pending> pending_;
+  std::deque<PendingBatch> pending_;
   size_t replayed_ = 0;      // number of pending batches that the loader has seen
   Offset committed_end_{0};  // records below this are committed, and in the image unless a transaction is open
-  runtime::Mutex changing_;
+  runtime::Mutex log_mutex_;
   runtime::Signal advanced_;  // signaled on a new image and on shutdown
   bool is_open_ = false;
   bool stopping_ = false;

@@ -17,11 +17,11 @@ MetadataStateOptions options_in(runtime::Environment& environment) {
   options.log.environment = &environment;
   options.log.health = std::make_shared<storage::DirectoryHealth>("/data");
   options.log.directory = "/data/__cluster_metadata-0";
-  options.steps = {.show = [](const auto&) { return runtime::ready(); },
+  options.steps = {.make_visible = [](const auto&) { return runtime::ready(); },
                    .apply = [](const auto&) { return runtime::ready(); }};
   static const metadata::ConfigMap no_settings;
   controller::ControllerOptions& controller = options.controller.emplace();
-  controller.config.fixed = &no_settings;
+  controller.config.static_config = &no_settings;
   controller.random_uuid = [] { return Uuid{}; };
   controller.random = [] { return uint64_t{0}; };
   options.has_peers = true;
@@ -31,7 +31,7 @@ MetadataStateOptions options_in(runtime::Environment& environment) {
 task<std::unique_ptr<MetadataState>> open(runtime::Environment& environment) {
   auto opened = co_await MetadataState::open(options_in(environment));
   MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().c_str());
-  EXPECT_TRUE(co_await (*opened)->begin());
+  EXPECT_TRUE(co_await (*opened)->open_for_writing());
   co_return std::move(*opened);
 }
 
@@ -60,7 +60,7 @@ task<void> commit_step_by_step(runtime::Environment& environment, bool& done) {
 }
 
 // A leader replays its records before they are committed. They must be discarded if a new leader truncates them.
-task<void> take_back_a_decision(runtime::Environment& environment, bool& done) {
+task<void> truncate_replayed_record(runtime::Environment& environment, bool& done) {
   const auto opened = co_await open(environment);
   MetadataState& state = *opened;
   for (const char* name : {"kept", "lost"}) co_await append_topic(state, name, LeaderEpoch(1));
@@ -109,7 +109,7 @@ task<void> flip_an_epoch(runtime::Environment& environment, bool& done) {
   done = true;
 }
 
-task<void> forget_a_vote(runtime::Environment& environment, bool& done) {
+task<void> roll_back_quorum_state(runtime::Environment& environment, bool& done) {
   co_await write_three_batches(environment);
   co_await change_file(environment, "/data/__cluster_metadata-0/quorum-state",
                        [](Bytes& bytes) { bytes = to_bytes(raft::write_quorum_state({.leader_epoch = 3})); });
@@ -119,26 +119,26 @@ task<void> forget_a_vote(runtime::Environment& environment, bool& done) {
   done = true;
 }
 
-task<void> follow_a_damaged_leader(runtime::Environment& environment, bool& done) {
+task<void> follow_corrupt_leader(runtime::Environment& environment, bool& done) {
   co_await write_three_batches(environment);
   const auto state = co_await open(environment);
-  const auto is_refused = [](const result<void, AppendFailure>& outcome) {
-    return !outcome && outcome.error().is_undone;
+  const auto is_rejected = [](const result<void, AppendFailure>& outcome) {
+    return !outcome && outcome.error().is_retriable;
   };
-  EXPECT_TRUE(is_refused(co_await state->truncate({LeaderEpoch(1), Offset(1)}, LeaderEpoch(5))));
+  EXPECT_TRUE(is_rejected(co_await state->truncate({LeaderEpoch(1), Offset(1)}, LeaderEpoch(5))));
   const std::vector<Bytes> values{metadata::encode_record({protocol::NoOpRecord{}, 0})};
   const Bytes next = raft::write_data_batch(Offset(3), LeaderEpoch(5), 0, values);
   for (const size_t byte : {size_t{7}, size_t{14}, size_t{16}, next.size() - 1}) {
     Bytes batch = next;
     batch.at(byte) ^= std::byte{1};
-    EXPECT_TRUE(is_refused(co_await state->append(batch, LeaderEpoch(5), true))) << byte;
+    EXPECT_TRUE(is_rejected(co_await state->append(batch, LeaderEpoch(5), true))) << byte;
   }
   EXPECT_EQ(state->log().end(), Offset(3));
   co_await state->stop();
   done = true;
 }
 
-task<void> fetch_from_one_just_elected(runtime::Environment& environment, bool& done) {
+task<void> fetch_from_leader_elect(runtime::Environment& environment, bool& done) {
   co_await write_three_batches(environment);
   const auto state = co_await open(environment);
   raft::Quorum quorum = raft::Quorum::open({.elections = {.self = {1, {}}}, .static_voters = {{1, {}, {}}}},
@@ -147,7 +147,7 @@ task<void> fetch_from_one_just_elected(runtime::Environment& environment, bool& 
   quorum.elections().tick(0);
   FollowerFetches followers(state->log(), quorum, "", environment, [] {});
   const raft::Observer follower({.node_id = 2, .bootstrap = {{1, "node", 9093}}}, quorum.epoch());
-  const FetchCaller caller{.version = 18, .is_gone = std::make_shared<std::atomic<bool>>(false)};
+  const FetchCaller caller{.version = 18, .is_disconnected = std::make_shared<std::atomic<bool>>(false)};
   EXPECT_EQ((co_await followers.fetch(follower.fetch({}), caller)).file, nullptr);
   EXPECT_TRUE(co_await state->append(quorum.begin_epoch(0), quorum.epoch(), true));
   EXPECT_NE((co_await followers.fetch(follower.fetch({}), caller)).file, nullptr);
@@ -155,22 +155,20 @@ task<void> fetch_from_one_just_elected(runtime::Environment& environment, bool& 
   done = true;
 }
 
-void run(task<void> (*story)(runtime::Environment&, bool&)) {
+void run(task<void> (*scenario)(runtime::Environment&, bool&)) {
   runtime::simulated::World world(1);
   bool done = false;
-  world.boot(world.add_node("node"), [&](runtime::Environment& environment) { return story(environment, done); });
+  world.boot(world.add_node("node"), [&](runtime::Environment& environment) { return scenario(environment, done); });
   EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000));
 }
 
 TEST(MetadataState, image_excludes_uncommitted_records) { run(commit_step_by_step); }
-TEST(MetadataState, truncation_discards_replayed_records) { run(take_back_a_decision); }
-TEST(MetadataState, fetches_are_not_served_before_leader_begins_epoch) { run(fetch_from_one_just_elected); }
+TEST(MetadataState, truncation_discards_replayed_records) { run(truncate_replayed_record); }
+TEST(MetadataState, fetches_are_not_served_before_leader_begins_epoch) { run(fetch_from_leader_elect); }
 TEST(MetadataState, detects_loss_of_whole_batch) { run(lose_a_whole_batch); }
 TEST(MetadataState, detects_corrupt_batch_epoch) { run(flip_an_epoch); }
-TEST(MetadataState, recovers_vote_missing_from_quorum_state) { run(forget_a_vote); }
-TEST(MetadataState, rejects_truncation_of_committed_records_and_survives_corrupt_leader) {
-  run(follow_a_damaged_leader);
-}
+TEST(MetadataState, recovers_vote_missing_from_quorum_state) { run(roll_back_quorum_state); }
+TEST(MetadataState, rejects_truncation_of_committed_records_and_survives_corrupt_leader) { run(follow_corrupt_leader); }
 
 }  // namespace
 }  // namespace moldau::quorum

@@ -47,18 +47,18 @@ class Observer {
     partition.high_watermark = high_watermark.value();
     return request;
   }
-  [[nodiscard]] task<FetchResponse> ask(FetchRequest request, int16_t version = 18) {
-    return connection_.ask<FetchResponse>(std::move(request), version);
+  [[nodiscard]] task<FetchResponse> send(FetchRequest request, int16_t version = 18) {
+    return connection_.send<FetchResponse>(std::move(request), version);
   }
 
   // Fetches once, and applies the leader epoch, records and high watermark from the response.
   [[nodiscard]] task<FetchResponse::PartitionData> fetch(int32_t max_wait_ms = 0) {
-    const FetchResponse response = co_await ask(request(max_wait_ms));
+    const FetchResponse response = co_await send(request(max_wait_ms));
     FetchResponse::PartitionData partition = response.responses.at(0).partitions.at(0);
     leader_epoch = LeaderEpoch(partition.current_leader.leader_epoch);
     if (partition.error_code != ErrorCode::none) co_return partition;
     high_watermark = Offset(partition.high_watermark);
-    take(partition.records.bytes);
+    apply(partition.records.bytes);
     co_return partition;
   }
   [[nodiscard]] task<void> fetch_to_end() {
@@ -71,7 +71,7 @@ class Observer {
   }
 
   [[nodiscard]] const metadata::MetadataImage& image() const { return *loader_.image(); }
-  void begin_with(raft::SnapshotId id, const raft::Snapshot& snapshot) {
+  void load_snapshot(raft::SnapshotId id, const raft::Snapshot& snapshot) {
     metadata::MetadataRecords records;
     for (const Bytes& value : snapshot.records) records.push_back(*metadata::decode_record(value));
     loader_ = metadata::MetadataLoader(*metadata::image_of(records, id.end_offset - 1, id.epoch, 0));
@@ -87,7 +87,7 @@ class Observer {
   Bytes log;  // all fetched batches
 
  private:
-  void take(ByteView records) {
+  void apply(ByteView records) {
     const auto read = raft::read_batches(records);
     EXPECT_TRUE(read.has_value()) << read.error();
     log.insert(log.end(), records.begin(), records.begin() + static_cast<ptrdiff_t>(read->valid_bytes));

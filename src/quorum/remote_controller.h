@@ -32,37 +32,37 @@ class RemoteController {
                    std::function<std::optional<raft::Server>()> leader)
       : options_(std::move(options)),
         leader_(std::move(leader)),
-        lanes_{lane(environment), lane(environment), lane(environment)} {}
+        channels_{make_channel(environment), make_channel(environment), make_channel(environment)} {}
 
   [[nodiscard]] std::optional<raft::Server> leader() const { return leader_(); }
 
   // Returns the first response for which `is_from_leader` is true, or the last error after the retry timeout. A failed
   // request may still have taken effect.
-  using IsFromLeader = std::function<bool(const client::Answer&)>;
-  [[nodiscard]] runtime::task<client::client_result<client::Answer>> exchange(client::AnyRequest request,
-                                                                              int16_t max_version,
-                                                                              IsFromLeader is_from_leader);
+  using IsFromLeader = std::function<bool(const client::RawResponse&)>;
+  [[nodiscard]] runtime::task<client::client_result<client::RawResponse>> exchange(client::AnyRequest request,
+                                                                                   int16_t max_version,
+                                                                                   IsFromLeader is_from_leader);
   // Stops retrying all requests, current and future, `wait_ms` from now.
-  void limit_wait(int64_t wait_ms);
+  void limit_retries(int64_t wait_ms);
   // Fails all in-flight and future requests.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  [[nodiscard]] ControllerConnection lane(runtime::Environment& environment) const {
+  [[nodiscard]] ControllerConnection make_channel(runtime::Environment& environment) const {
     return {environment,
             {.client_id = std::to_string(options_.node_id),
              .connect_timeout_ms = options_.connect_timeout_ms,
              .request_timeout_ms = options_.request_timeout_ms,
              .security = options_.security}};
   }
-  [[nodiscard]] ControllerConnection& lane_of(protocol::ApiKey key);
-  [[nodiscard]] runtime::task<ControllerConnection::Opened> connect(ControllerConnection& channel);
+  [[nodiscard]] ControllerConnection& channel_for(protocol::ApiKey key);
+  [[nodiscard]] runtime::task<ControllerConnection::ConnectResult> connect(ControllerConnection& channel);
 
   RemoteControllerOptions options_;
   std::function<std::optional<raft::Server>()> leader_;
-  std::array<ControllerConnection, 3> lanes_;
-  runtime::Signal stop_asked_;
-  int64_t last_try_us_ = INT64_MAX;  // see limit_retries()
+  std::array<ControllerConnection, 3> channels_;
+  runtime::Signal stop_requested_;
+  int64_t retry_deadline_us_ = INT64_MAX;  // see limit_retries()
   bool stopping_ = false;
 };
 

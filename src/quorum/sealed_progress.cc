@@ -23,7 +23,7 @@ task<SealedProgress> SealedProgress::read(runtime::FileSystem& files, std::strin
   co_return progress;
 }
 
-task<SealedProgress::Done> SealedProgress::begin(Offset flushed_end) {
+task<SealedProgress::Status> SealedProgress::open_for_writing(Offset flushed_end) {
   const auto file = co_await files_->open(path_, runtime::OpenMode::create);
   if (!file) co_return fail(file.error().message());
   const auto status = co_await files_->status(path_);
@@ -34,37 +34,37 @@ task<SealedProgress::Done> SealedProgress::begin(Offset flushed_end) {
   seal_.created_ns = status->created_ns;
   seal_.flushed_end = flushed_end;
   if (const auto written = write(); !written) co_return fail(written.error().message());
-  co_return Done{};
+  co_return Status{};
 }
 
 runtime::io_result<> SealedProgress::write() {
   if (file_ == nullptr) return {};
-  return file_->write_waiting(0, as_bytes(raft::write_voter_seal(seal_)));
+  return file_->write_blocking(0, as_bytes(raft::write_voter_seal(seal_)));
 }
 
-void SealedProgress::note_flushed(Offset end) {
+void SealedProgress::record_flushed(Offset end) {
   seal_.flushed_end = end;
   (void)write();
 }
 
-void SealedProgress::note_committed(Offset end) {
+void SealedProgress::record_committed(Offset end) {
   if (end <= seal_.committed_end) return;
   seal_.committed_end = end;
   (void)write();
 }
 
-void SealedProgress::note_truncation(Offset end) {
+void SealedProgress::record_truncation(Offset end) {
   seal_.committed_end = std::min(seal_.committed_end, end);
-  note_flushed(end);
+  record_flushed(end);
 }
 
-task<SealedProgress::Done> SealedProgress::note_state(raft::QuorumState state) {
-  if (file_ == nullptr) co_return Done{};
+task<SealedProgress::Status> SealedProgress::save_state(raft::QuorumState state) {
+  if (file_ == nullptr) co_return Status{};
   seal_.state = std::move(state);
   auto written = write();
   if (written) written = co_await file_->sync();
   if (!written) co_return fail(written.error().message());
-  co_return Done{};
+  co_return Status{};
 }
 
 }  // namespace moldau::quorum

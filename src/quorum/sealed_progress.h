@@ -14,7 +14,7 @@ namespace moldau::quorum {
 
 class SealedProgress {
  public:
-  using Done = result<void, std::string>;
+  using Status = result<void, std::string>;
 
   // Reads the seal in `directory`. A missing or corrupt file yields an empty seal.
   [[nodiscard]] static runtime::task<SealedProgress> read(runtime::FileSystem& files, std::string directory);
@@ -25,13 +25,13 @@ class SealedProgress {
   [[nodiscard]] bool is_copy() const { return is_copy_; }
 
   // Opens the file for writing; until then, the functions below write nothing. The log is flushed up to `flushed_end`.
-  [[nodiscard]] runtime::task<Done> begin(Offset flushed_end);
-  void note_flushed(Offset end);
-  void note_committed(Offset end);
+  [[nodiscard]] runtime::task<Status> open_for_writing(Offset flushed_end);
+  void record_flushed(Offset end);
+  void record_committed(Offset end);
   // Call before truncating the log.
-  void note_truncation(Offset end);
+  void record_truncation(Offset end);
   // Returns once the state is durable.
-  [[nodiscard]] runtime::task<Done> note_state(raft::QuorumState state);
+  [[nodiscard]] runtime::task<Status> save_state(raft::QuorumState state);
 
  private:
   SealedProgress(runtime::FileSystem& files, std::string path) : files_(&files), path_(std::move(path)) {}

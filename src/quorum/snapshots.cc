@@ -7,7 +7,7 @@
 namespace moldau::quorum {
 
 using runtime::task;
-using Done = result<void, std::string>;
+using Status = result<void, std::string>;
 
 result<metadata::MetadataRecords, std::string> decode_records(const std::vector<Bytes>& values) {
   metadata::MetadataRecords records;
@@ -19,15 +19,15 @@ result<metadata::MetadataRecords, std::string> decode_records(const std::vector<
   return records;
 }
 
-result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const SnapshotRead& read) {
+result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const LoadedSnapshot& read) {
   if (!read.snapshot || read.id.end_offset == Offset(0)) return std::make_shared<const metadata::MetadataImage>();
   MOLDAU_TRY(const metadata::MetadataRecords records, decode_records(read.snapshot->records));
   return metadata::image_of(records, read.id.end_offset - 1, read.id.epoch,
                             read.snapshot->last_contained_log_timestamp_ms);
 }
 
-static task<Done> write_snapshot(MetadataLog& log, raft::LogHistory& history, const metadata::MetadataImage& image,
-                                 Offset end, int64_t now_ms) {
+static task<Status> write_snapshot(MetadataLog& log, raft::LogHistory& history, const metadata::MetadataImage& image,
+                                   Offset end, int64_t now_ms) {
   const raft::SnapshotId id = history.snapshot_id(end);
   std::vector<Bytes> values;
   for (const metadata::MetadataRecord& record : metadata::snapshot_records(image))
@@ -38,16 +38,16 @@ static task<Done> write_snapshot(MetadataLog& log, raft::LogHistory& history, co
   MOLDAU_CO_CHECK(co_await log.write_snapshot(id, std::move(bytes)));
   history.snapshot_written(id, now_ms);
   log_info("wrote a metadata snapshot at offset {}: {} bytes", id.end_offset, size_bytes);
-  co_return Done{};
+  co_return Status{};
 }
 
 task<void> maintain_snapshots(MetadataLog& log, raft::LogHistory& history, metadata::MetadataImagePtr image, Offset end,
                               MetadataRetention retention, int64_t now_ms) {
-  if (history.wants_snapshot(end, now_ms)) {
-    if (const Done written = co_await write_snapshot(log, history, *image, end, now_ms); !written)
+  if (history.is_snapshot_due(end, now_ms)) {
+    if (const Status written = co_await write_snapshot(log, history, *image, end, now_ms); !written)
       log_warning("cannot write a metadata snapshot; retaining the log: {}", written.error());
   }
-  if (const Done cleaned = co_await log.clean(retention, now_ms); !cleaned)
+  if (const Status cleaned = co_await log.clean(retention, now_ms); !cleaned)
     log_warning("cannot delete old metadata snapshots and log segments: {}", cleaned.error());
 }
 

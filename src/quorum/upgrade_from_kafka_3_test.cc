@@ -34,7 +34,7 @@ task<std::string> upgrade(TestBroker& broker, std::vector<std::pair<std::string,
   request.timeout_ms = 10'000;
   request.validate_only = validate_only;
   for (const auto& [name, level] : levels) request.feature_updates.push_back({name, level, false, 1, {}});
-  const auto response = co_await broker.ask<protocol::UpdateFeaturesResponse>(std::move(request));
+  const auto response = co_await broker.send<protocol::UpdateFeaturesResponse>(std::move(request));
   co_return response.error_message.value_or("");
 }
 

@@ -34,11 +34,11 @@ struct VoterOptions {
   int64_t request_timeout_ms = 2000;
   int64_t retry_backoff_ms = 20;
   client::SecurityPtr security;       // for connections to other controllers
-  bool joins = false;                 // controller.quorum.auto.join.enable
+  bool auto_join = false;             // controller.quorum.auto.join.enable
   std::vector<raft::Server> servers;  // the other controllers in the configuration
   // Called while this node is the leader and a majority of voters is fetching, with the time (ms) since which a
   // majority has fetched.
-  std::function<void(int64_t)> on_current;
+  std::function<void(int64_t)> on_up_to_date;
 };
 
 class Voter final : public LeaderWatch {
@@ -49,7 +49,7 @@ class Voter final : public LeaderWatch {
 
   // Starts participating in elections. Does not wait for a leader, except that a sole voter returns once it is active
   // or with the reason it cannot lead.
-  [[nodiscard]] runtime::task<result<void, std::string>> begin();
+  [[nodiscard]] runtime::task<result<void, std::string>> start();
   // The controller endpoint of the leader, which may be this node; null if unknown.
   [[nodiscard]] std::optional<raft::Server> leader() const override;
 
@@ -71,40 +71,40 @@ class Voter final : public LeaderWatch {
   [[nodiscard]] runtime::task<void> stop();
 
   [[nodiscard]] runtime::task<LeaderEpoch> wait_to_follow() override;
-  [[nodiscard]] runtime::task<bool> learn(LeaderEpoch epoch, int32_t leader) override;
-  void hear_leader(bool is_caught_up) override;
-  void lose_leader(int32_t node) override;
-  void log_changed() override;
+  [[nodiscard]] runtime::task<bool> observe_epoch(LeaderEpoch epoch, int32_t leader) override;
+  void on_leader_response(bool is_caught_up) override;
+  void on_leader_lost(int32_t node) override;
+  void on_log_changed() override;
   [[nodiscard]] std::vector<raft::Server> servers() const override;
 
  private:
-  using Done = result<void, std::string>;
+  using Status = result<void, std::string>;
   using Role = raft::Elections::Role;
 
   [[nodiscard]] raft::Elections& elections() { return quorum_.elections(); }
   [[nodiscard]] static int64_t now_ms() { return runtime::Shard::current().now_ms(); }
-  [[nodiscard]] bool leads() const { return quorum_.elections().role() == Role::leader; }
+  [[nodiscard]] bool is_leader() const { return quorum_.elections().role() == Role::leader; }
   [[nodiscard]] std::optional<raft::Server> server_of(int32_t voter) const;
 
   runtime::task<void> run();
   [[nodiscard]] bool is_slower_than_others() const;
-  void watch_majority();
-  void look_if_leaving();
-  [[nodiscard]] runtime::task<bool> settle();
+  void check_quorum();
+  void update_candidacy();
+  [[nodiscard]] runtime::task<bool> persist_and_apply();
   [[nodiscard]] runtime::task<bool> write_state();
-  void act();
+  void apply_election_state();
   runtime::task<void> lead(LeaderEpoch epoch);
   void announce_to_all(LeaderEpoch epoch);
-  runtime::task<void> ask(raft::Elections::Ballot ballot, int32_t voter);
+  runtime::task<void> request_vote(raft::Elections::Ballot ballot, int32_t voter);
   runtime::task<void> announce(LeaderEpoch epoch, int32_t voter);
-  runtime::task<void> hand_over();
-  runtime::task<void> resign_to(int32_t voter, protocol::EndQuorumEpochRequest request);
-  runtime::task<void> pause(int64_t ms);
+  runtime::task<void> transfer_leadership();
+  runtime::task<void> send_end_quorum_epoch(int32_t voter, protocol::EndQuorumEpochRequest request);
+  runtime::task<void> back_off(int64_t ms);
 
   template <class Response>
   [[nodiscard]] runtime::task<std::optional<Response>> call(int32_t voter, client::AnyRequest request);
   template <class Response, class Request>
-  [[nodiscard]] Response begin_response(const Request& request, const std::string& listener_name) const;
+  [[nodiscard]] Response make_response(const Request& request, const std::string& listener_name) const;
   [[nodiscard]] raft::ReplicaKey key_of(int32_t voter) const;
 
   MetadataState& state_;
@@ -115,16 +115,16 @@ class Voter final : public LeaderWatch {
   VoterChanges changes_;
   Membership membership_;
 
-  raft::QuorumState written_;  // the contents of quorum-state
-  runtime::Mutex writing_;
+  raft::QuorumState persisted_state_;  // the contents of quorum-state
+  runtime::Mutex state_mutex_;
   bool is_blank_on_disk_ = false;
-  int64_t follows_from_ms_ = 0;  // fetching is delayed until this time
-  uint64_t asked_ballot_ = 0;
-  LeaderEpoch led_epoch_{-1};  // the last epoch in which this node was elected
-  bool is_leading_ = false;    // whether the controller has been told to lead
+  int64_t fetch_start_ms_ = 0;  // fetching is delayed until this time
+  uint64_t last_sent_ballot_ = 0;
+  LeaderEpoch last_leader_epoch_{-1};  // the last epoch in which this node was elected
+  bool is_leading_ = false;            // whether the controller has been told to lead
   int64_t leading_since_ms_ = 0;
-  Done led_;                                             // the outcome of activating the controller
-  LeaderEpoch followed_epoch_{-1};                       // the last epoch in which this node was a follower
+  Status activation_result_;                             // the outcome of activating the controller
+  LeaderEpoch last_follower_epoch_{-1};                  // the last epoch in which this node was a follower
   std::set<std::pair<LeaderEpoch, int32_t>> announced_;  // running BeginQuorumEpoch loops, by epoch and voter
   runtime::Signal changed_;                              // signaled on election state changes and on shutdown
   bool stopping_ = false;

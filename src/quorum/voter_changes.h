@@ -32,14 +32,14 @@ class VoterChanges {
   [[nodiscard]] runtime::task<protocol::AddRaftVoterResponse> serve(protocol::AddRaftVoterRequest request);
   [[nodiscard]] runtime::task<protocol::RemoveRaftVoterResponse> serve(protocol::RemoveRaftVoterRequest request);
   [[nodiscard]] runtime::task<protocol::UpdateRaftVoterResponse> serve(protocol::UpdateRaftVoterRequest request,
-                                                                       std::string asked_listener);
+                                                                       std::string request_listener);
 
  private:
-  using Changed = result<void, raft::VoterRefusal>;
-  [[nodiscard]] Changed check_cluster(const std::optional<std::string>& cluster_id) const;
-  [[nodiscard]] runtime::task<Changed> add(protocol::AddRaftVoterRequest request);
-  [[nodiscard]] runtime::task<Changed> check_features(raft::Server server);
-  [[nodiscard]] runtime::task<Changed> wait_to_catch_up(raft::ReplicaKey voter, int64_t timeout_ms);
+  using ChangeResult = result<void, raft::VoterChangeError>;
+  [[nodiscard]] ChangeResult check_cluster(const std::optional<std::string>& cluster_id) const;
+  [[nodiscard]] runtime::task<ChangeResult> add(protocol::AddRaftVoterRequest request);
+  [[nodiscard]] runtime::task<ChangeResult> check_features(raft::Server server);
+  [[nodiscard]] runtime::task<ChangeResult> wait_to_catch_up(raft::ReplicaKey voter, int64_t timeout_ms);
 
   raft::Quorum& quorum_;
   ActiveController& controller_;

@@ -16,7 +16,7 @@ task<std::shared_ptr<client::BrokerConnection>> VoterPeers::connect(raft::Server
                                                  .request_timeout_ms = request_timeout_ms_,
                                                  .security = security_})
           .first->second;
-  const auto opened = co_await peer.to(std::move(server));
+  const auto opened = co_await peer.connect_to(std::move(server));
   co_return opened ? *opened : nullptr;
 }
 

@@ -27,9 +27,9 @@ class VoterPeers {
   [[nodiscard]] runtime::task<std::optional<Response>> call(raft::Server server, client::AnyRequest request) {
     const std::shared_ptr<client::BrokerConnection> connection = co_await connect(std::move(server));
     if (connection == nullptr) co_return std::nullopt;
-    auto reply = co_await connection->template call<Response>(std::move(request));
-    if (!reply) co_return std::nullopt;
-    co_return std::move(reply->message);
+    auto response = co_await connection->template call<Response>(std::move(request));
+    if (!response) co_return std::nullopt;
+    co_return std::move(response->message);
   }
   // See ControllerConnection::drop.
   void drop(int32_t node) {

@@ -11,7 +11,7 @@
 
 namespace moldau::quotas {
 
-struct Terms {
+struct BucketOptions {
   double rate_per_s = 0;  // must be positive
   int64_t burst_s = 10;   // how long unused capacity accumulates
 };
@@ -37,7 +37,7 @@ class Bucket {
   // Consumes `amount`, going into debt if necessary. Returns the milliseconds until usage is back within the rate,
   // rounded up; 0 if it already is. The debt seen by later callers is capped at one burst period, so a quota lowered by
   // mistake does not lock clients out.
-  int64_t take(double amount, const Terms& terms, int64_t now_us);
+  int64_t consume(double amount, const BucketOptions& options, int64_t now_us);
   // Returns the current delay without consuming anything.
   [[nodiscard]] int64_t wait_ms(int64_t now_us) const;
   // Whether the bucket is full, and therefore equivalent to a new one.
@@ -46,7 +46,7 @@ class Bucket {
  private:
   // The time at which all consumed tokens will have been paid for. The bucket is full if this is at least `burst_s` in
   // the past.
-  std::atomic<int64_t> taken_until_ns_{INT64_MIN};
+  std::atomic<int64_t> consumed_until_ns_{INT64_MIN};
 };
 
 }  // namespace moldau::quotas

@@ -4,7 +4,7 @@
 
 namespace moldau::quotas {
 
-std::shared_ptr<Bucket> BucketTable::bucket(const char* key, const Sharers& sharers, int64_t burst_s, int64_t now_us) {
+std::shared_ptr<Bucket> BucketTable::bucket(const char* key, const QuotaScope& scope, int64_t burst_s, int64_t now_us) {
   if (buckets_.size() >= next_sweep_) {
     // Only this shard returns buckets, so an unreferenced bucket cannot gain a reference concurrently.
     std::erase_if(buckets_, [&](const auto& entry) {
@@ -12,7 +12,7 @@ std::shared_ptr<Bucket> BucketTable::bucket(const char* key, const Sharers& shar
     });
     next_sweep_ = std::max(first_sweep, buckets_.size() * 2);
   }
-  std::shared_ptr<Bucket>& found = buckets_[{std::string(key), sharers}];
+  std::shared_ptr<Bucket>& found = buckets_[{std::string(key), scope}];
   if (found == nullptr) found = std::make_shared<Bucket>();
   return found;
 }

@@ -12,10 +12,10 @@ constexpr int64_t start_us = 5 * second_us;
 
 TEST(Bucket, lets_an_idle_client_burst) {
   Bucket bucket;
-  const Terms terms{.rate_per_s = 1000, .burst_s = 10};
+  const BucketOptions options{.rate_per_s = 1000, .burst_s = 10};
   EXPECT_TRUE(bucket.is_full(10, start_us));
-  EXPECT_EQ(bucket.take(10'000, terms, start_us), 0);
-  EXPECT_EQ(bucket.take(500, terms, start_us), 500);
+  EXPECT_EQ(bucket.consume(10'000, options, start_us), 0);
+  EXPECT_EQ(bucket.consume(500, options, start_us), 500);
   EXPECT_EQ(bucket.wait_ms(start_us), 500);
   EXPECT_EQ(bucket.wait_ms(start_us + second_us / 4), 250);
   EXPECT_EQ(bucket.wait_ms(start_us + second_us / 2), 0);
@@ -27,12 +27,12 @@ TEST(Bucket, lets_an_idle_client_burst) {
 TEST(Bucket, enforces_the_rate_after_the_burst) {
   for (const double request_bytes : {100.0, 16'000.0, 1'000'000.0, 3'000'000.0}) {
     Bucket bucket;
-    const Terms terms{.rate_per_s = 1'000'000, .burst_s = 10};
+    const BucketOptions options{.rate_per_s = 1'000'000, .burst_s = 10};
     int64_t now_us = start_us;
-    (void)bucket.take(10'000'000, terms, now_us);
+    (void)bucket.consume(10'000'000, options, now_us);
     double bytes = 0;
     while (now_us < start_us + 60 * second_us) {
-      now_us += bucket.take(request_bytes, terms, now_us) * 1000 + 10;
+      now_us += bucket.consume(request_bytes, options, now_us) * 1000 + 10;
       bytes += request_bytes;
     }
     const double seconds = static_cast<double>(now_us - start_us) / second_us;
@@ -42,16 +42,16 @@ TEST(Bucket, enforces_the_rate_after_the_burst) {
 
 TEST(Bucket, caps_debt_at_one_burst_period) {
   Bucket bucket;
-  EXPECT_EQ(bucket.take(1'000'000, {.rate_per_s = 1, .burst_s = 10}, start_us), 999'990'000);
+  EXPECT_EQ(bucket.consume(1'000'000, {.rate_per_s = 1, .burst_s = 10}, start_us), 999'990'000);
   EXPECT_EQ(bucket.wait_ms(start_us), 10'000) << "the quota may have been a mistake";
 }
 
 TEST(Bucket, survives_extreme_numbers) {
   Bucket bucket;
-  const Terms hardly_anything{.rate_per_s = 1e-300, .burst_s = INT64_MAX};
-  for (int i = 0; i < 1000; ++i) EXPECT_GE(bucket.take(1e300, hardly_anything, start_us), 0);
+  const BucketOptions tiny_rate{.rate_per_s = 1e-300, .burst_s = INT64_MAX};
+  for (int i = 0; i < 1000; ++i) EXPECT_GE(bucket.consume(1e300, tiny_rate, start_us), 0);
   EXPECT_EQ(throttle_time_ms(INT64_MAX), INT32_MAX);
-  EXPECT_EQ(Bucket().take(1e9, {.rate_per_s = 1e300}, start_us), 0);
+  EXPECT_EQ(Bucket().consume(1e9, {.rate_per_s = 1e300}, start_us), 0);
 }
 
 TEST(Window, burst_periods_match_kafka) {
@@ -62,11 +62,11 @@ TEST(Window, burst_periods_match_kafka) {
 
 TEST(BucketTable, evicts_full_unreferenced_buckets) {
   BucketTable table;
-  const Terms terms{.rate_per_s = 1, .burst_s = 10};
+  const BucketOptions options{.rate_per_s = 1, .burst_s = 10};
   const auto held = table.bucket("k", {.user = "held", .client_id = {}}, 10, start_us);
   for (int i = 0; i < 100'000; ++i) {
     const int64_t now_us = start_us + i * 10'000;
-    (void)table.bucket("k", {.user = {}, .client_id = std::to_string(i)}, 10, now_us)->take(1, terms, now_us);
+    (void)table.bucket("k", {.user = {}, .client_id = std::to_string(i)}, 10, now_us)->consume(1, options, now_us);
   }
   EXPECT_LE(table.size(), 3000U);
   EXPECT_EQ(table.bucket("k", {.user = "held", .client_id = {}}, 10, start_us), held);

@@ -35,9 +35,9 @@ std::optional<Limit> find_limit(const ClientQuotas& quotas, const std::string& k
     if (values == nullptr) continue;
     const auto value = values->find(key);
     if (value == values->end()) continue;
-    Limit limit{.rate = value->second, .sharers = {}};
-    if (level.user != Part::absent) limit.sharers.user = user;
-    if (level.client_id != Part::absent) limit.sharers.client_id = client_id.substr(0, max_client_id_bytes);
+    Limit limit{.rate = value->second, .scope = {}};
+    if (level.user != Part::absent) limit.scope.user = user;
+    if (level.client_id != Part::absent) limit.scope.client_id = client_id.substr(0, max_client_id_bytes);
     return limit;
   }
   return std::nullopt;

@@ -23,15 +23,15 @@ inline constexpr const char* connection_creation_rate = "connection_creation_rat
 inline constexpr size_t max_client_id_bytes = 256;
 
 // The clients that share a quota: all with this user and client id. Null matches any.
-struct Sharers {
+struct QuotaScope {
   std::optional<std::string> user;
   std::optional<std::string> client_id;
-  friend auto operator<=>(const Sharers&, const Sharers&) = default;
+  friend auto operator<=>(const QuotaScope&, const QuotaScope&) = default;
 };
 
 struct Limit {
   double rate = 0;
-  Sharers sharers;
+  QuotaScope scope;
 };
 
 // Returns the quota of the most specific entity that has this key; null if the client is unlimited. As in Kafka,

@@ -11,7 +11,7 @@ const std::string key = producer_byte_rate;
 std::string found(const ClientQuotas& quotas, const std::string& user, const std::string& client_id) {
   const auto limit = find_limit(quotas, key, user, client_id);
   if (!limit) return "none";
-  return limit->sharers.user.value_or("*") + "/" + limit->sharers.client_id.value_or("*") + "=" +
+  return limit->scope.user.value_or("*") + "/" + limit->scope.client_id.value_or("*") + "=" +
          std::to_string(static_cast<int>(limit->rate));
 }
 

@@ -10,10 +10,10 @@ namespace moldau::raft {
 using protocol::ErrorCode;
 
 static constexpr int64_t never = INT64_MAX;
-static constexpr int64_t first_backoff_ms = 20;  // after a failed round; doubles each time
+static constexpr int64_t initial_backoff_ms = 20;  // after a failed round; doubles each time
 
-Elections::Elections(ElectionOptions options, const std::optional<QuorumState>& state, LeaderEpoch last_epoch_of_log)
-    : options_(std::move(options)), epoch_(last_epoch_of_log) {
+Elections::Elections(ElectionOptions options, const std::optional<QuorumState>& state, LeaderEpoch last_log_epoch)
+    : options_(std::move(options)), epoch_(last_log_epoch) {
   if (!state || LeaderEpoch(state->leader_epoch) < epoch_) return;
   epoch_ = LeaderEpoch(state->leader_epoch);
   leader_ = state->leader_id;
@@ -48,7 +48,8 @@ void Elections::set_voters(std::vector<ReplicaKey> voters, int64_t now_ms) {
 }
 
 void Elections::set_leaving(bool is_leaving, int64_t now_ms) {
-  if (is_leaving && !is_leaving_) deadline_ms_ = std::max(deadline_ms_, now_ms + spread(options_.election_timeout_ms));
+  if (is_leaving && !is_leaving_)
+    deadline_ms_ = std::max(deadline_ms_, now_ms + with_jitter(options_.election_timeout_ms));
   is_leaving_ = is_leaving && !MOLDAU_MUTANT("removed-voter-never-stands");
 }
 
@@ -59,10 +60,10 @@ int64_t Elections::wake_ms() const {
 }
 
 void Elections::tick(int64_t now_ms) {
-  if (now_ms >= wake_ms()) ask(true, now_ms);
+  if (now_ms >= wake_ms()) campaign(true, now_ms);
 }
 
-void Elections::ask(bool is_pre_vote, int64_t now_ms) {
+void Elections::campaign(bool is_pre_vote, int64_t now_ms) {
   // A pre-vote leaves the epoch unchanged, so an isolated voter cannot inflate it (Raft dissertation, section 9.6).
   if (!is_pre_vote) {
     epoch_ = epoch_ + 1;
@@ -73,53 +74,53 @@ void Elections::ask(bool is_pre_vote, int64_t now_ms) {
   ballot_ = Ballot{++ballots_, epoch_, is_pre_vote};
   granted_.clear();
   if (is_voter()) granted_.insert(options_.self.id);
-  refused_.clear();
+  rejected_.clear();
   blank_votes_ = is_voter() && counts_as_blank(now_ms) ? 1 : 0;
-  deadline_ms_ = now_ms + spread(options_.election_timeout_ms);
-  count(now_ms);
+  deadline_ms_ = now_ms + with_jitter(options_.election_timeout_ms);
+  tally_votes(now_ms);
 }
 
 // A blank vote does not prove that the candidate has the records that the voter once acknowledged. A unanimous vote
 // does prove that no surviving log is more up to date.
 bool Elections::has_won() const {
-  const size_t counted = granted_.size() - (MOLDAU_MUTANT("blank-voter-votes") ? 0 : blank_votes_);
-  return counted > voters_.size() / 2 || granted_.size() == voters_.size();
+  const size_t non_blank_votes = granted_.size() - (MOLDAU_MUTANT("blank-voter-votes") ? 0 : blank_votes_);
+  return non_blank_votes > voters_.size() / 2 || granted_.size() == voters_.size();
 }
 
 // Ignores a crashed leader, which never responds. Waiting for it would make a split vote cost a full election timeout.
-bool Elections::awaits_answer() const {
+bool Elections::has_pending_votes() const {
   return std::ranges::any_of(voters_, [this](const ReplicaKey& voter) {
-    return voter.id != lost_leader_ && !granted_.contains(voter.id) && !refused_.contains(voter.id);
+    return voter.id != lost_leader_ && !granted_.contains(voter.id) && !rejected_.contains(voter.id);
   });
 }
 
-void Elections::count(int64_t now_ms) {
+void Elections::tally_votes(int64_t now_ms) {
   if (has_won()) {
-    if (ballot_->is_pre_vote) return ask(false, now_ms);
+    if (ballot_->is_pre_vote) return campaign(false, now_ms);
     role_ = Role::leader;
     leader_ = options_.self.id;
     is_leader_from_disk_ = false;
     awaits_all_until_ms_ = INT64_MIN;
     ballot_.reset();
-    lost_rounds_ = 0;
+    failed_rounds_ = 0;
     lost_leader_ = -1;
-  } else if (!awaits_answer()) {
-    const int64_t longest_ms = std::min(options_.backoff_max_ms, first_backoff_ms << std::min(lost_rounds_++, 20));
-    deadline_ms_ = std::min(deadline_ms_, now_ms + spread(std::max<int64_t>(longest_ms / 2, 1)));
+  } else if (!has_pending_votes()) {
+    const int64_t backoff_ms = std::min(options_.backoff_max_ms, initial_backoff_ms << std::min(failed_rounds_++, 20));
+    deadline_ms_ = std::min(deadline_ms_, now_ms + with_jitter(std::max<int64_t>(backoff_ms / 2, 1)));
   }
 }
 
-void Elections::answered(const Ballot& ballot, int32_t voter, const Answer& answer, int64_t now_ms) {
-  if (ballot_ != ballot || granted_.contains(voter) || refused_.contains(voter)) return;
-  (answer.is_granted ? granted_ : refused_).insert(voter);
-  if (answer.is_granted && answer.is_blank) ++blank_votes_;
-  count(now_ms);
+void Elections::on_vote_response(const Ballot& ballot, int32_t voter, const VoteResult& response, int64_t now_ms) {
+  if (ballot_ != ballot || granted_.contains(voter) || rejected_.contains(voter)) return;
+  (response.is_granted ? granted_ : rejected_).insert(voter);
+  if (response.is_granted && response.is_blank) ++blank_votes_;
+  tally_votes(now_ms);
 }
 
 // --- voting ---
 
 // Moves to a newer epoch, discarding the previous role, vote and leader (Raft paper, section 5.1).
-void Elections::enter(LeaderEpoch epoch, int64_t now_ms) {
+void Elections::advance_epoch(LeaderEpoch epoch, int64_t now_ms) {
   MOLDAU_ASSERT(epoch > epoch_);
   epoch_ = epoch;
   leader_ = -1;
@@ -127,44 +128,43 @@ void Elections::enter(LeaderEpoch epoch, int64_t now_ms) {
   voted_.reset();
   role_ = Role::unattached;
   ballot_.reset();
-  deadline_ms_ = now_ms + spread(options_.election_timeout_ms);
+  deadline_ms_ = now_ms + with_jitter(options_.election_timeout_ms);
 }
 
-Elections::Answer Elections::vote(const Question& question, EpochEnd log_end, int64_t now_ms) {
-  if (question.epoch < epoch_) return {ErrorCode::fenced_leader_epoch, false};
-  if (question.epoch > epoch_) enter(question.epoch, now_ms);
+Elections::VoteResult Elections::vote(const VoteQuery& request, EpochEnd log_end, int64_t now_ms) {
+  if (request.epoch < epoch_) return {ErrorCode::fenced_leader_epoch, false};
+  if (request.epoch > epoch_) advance_epoch(request.epoch, now_ms);
   // Election restriction (Raft paper, section 5.4.1): the candidate's log must be at least as up to date as ours, by
   // last epoch and then end offset. Any two majorities overlap, so the winner has every committed record.
-  const bool has_all = question.log_end >= log_end || MOLDAU_MUTANT("vote-for-a-shorter-log");
+  const bool is_up_to_date = request.log_end >= log_end || MOLDAU_MUTANT("vote-for-a-shorter-log");
   // If both logs are empty, assume a new cluster.
-  const bool are_empty = log_end.end_offset == Offset(0) && question.log_end.end_offset == Offset(0);
+  const bool are_empty = log_end.end_offset == Offset(0) && request.log_end.end_offset == Offset(0);
   const bool is_blank = counts_as_blank(now_ms);
   // A blank voter rejects a candidate that would count its vote as a regular one.
-  if (!has_all || (is_blank && !question.knows_blank_logs && !are_empty)) return {};
-  if (question.is_pre_vote) {
+  if (!is_up_to_date || (is_blank && !request.knows_blank_logs && !are_empty)) return {};
+  if (request.is_pre_vote) {
     // KIP-996: deny a pre-vote while in contact with a leader, so that a rejoining node cannot depose it. A pre-vote is
     // not binding, so it is not recorded.
-    const bool has_leader = role_ == Role::leader || (role_ == Role::follower && has_heard_leader_);
+    const bool has_leader = role_ == Role::leader || (role_ == Role::follower && has_fetched_from_leader_);
     return {.is_granted = !has_leader || MOLDAU_MUTANT("pre-vote-against-a-leader"), .is_blank = is_blank};
   }
   // One vote per epoch ensures at most one leader per epoch (Raft paper, section 5.2). A retry from the same candidate
   // is granted again, since the response may have been lost.
-  if (leader_ >= 0 || (voted_ && !(*voted_ == question.candidate) && !MOLDAU_MUTANT("two-votes-in-an-epoch")))
-    return {};
-  voted_ = question.candidate;
-  if (question.candidate.id != options_.self.id) {
+  if (leader_ >= 0 || (voted_ && !(*voted_ == request.candidate) && !MOLDAU_MUTANT("two-votes-in-an-epoch"))) return {};
+  voted_ = request.candidate;
+  if (request.candidate.id != options_.self.id) {
     role_ = Role::unattached;
     ballot_.reset();
-    deadline_ms_ = now_ms + spread(options_.election_timeout_ms);
+    deadline_ms_ = now_ms + with_jitter(options_.election_timeout_ms);
   }
   return {.is_granted = true, .is_blank = is_blank};
 }
 
 // --- leader tracking ---
 
-bool Elections::learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms) {
+bool Elections::observe_epoch(LeaderEpoch epoch, int32_t leader, int64_t now_ms) {
   if (epoch < epoch_) return true;
-  if (epoch > epoch_) enter(epoch, now_ms);
+  if (epoch > epoch_) advance_epoch(epoch, now_ms);
   if (leader < 0 || leader == options_.self.id) return true;
   if (leader_ >= 0 && leader_ != leader && !is_leader_from_disk_) return false;
   if (role_ == Role::follower && leader_ == leader) return true;
@@ -174,15 +174,15 @@ bool Elections::learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms) {
   leader_ = leader;
   role_ = Role::follower;
   ballot_.reset();
-  has_heard_leader_ = false;
+  has_fetched_from_leader_ = false;
   return true;
 }
 
-void Elections::hear_leader(bool is_caught_up, int64_t now_ms) {
+void Elections::on_leader_response(bool is_caught_up, int64_t now_ms) {
   if (role_ != Role::follower) return;
-  has_heard_leader_ = true;
+  has_fetched_from_leader_ = true;
   is_leader_from_disk_ = false;
-  lost_rounds_ = 0;
+  failed_rounds_ = 0;
   lost_leader_ = -1;
   deadline_ms_ = now_ms + options_.fetch_timeout_ms;
   if (!is_caught_up) return;
@@ -190,14 +190,14 @@ void Elections::hear_leader(bool is_caught_up, int64_t now_ms) {
   awaits_all_until_ms_ = INT64_MIN;
 }
 
-void Elections::lose_leader(int64_t now_ms) {
+void Elections::on_leader_lost(int64_t now_ms) {
   if (role_ != Role::follower) return;
   role_ = Role::unattached;
   lost_leader_ = leader_;
-  deadline_ms_ = std::min(deadline_ms_, now_ms + spread(first_backoff_ms));
+  deadline_ms_ = std::min(deadline_ms_, now_ms + with_jitter(initial_backoff_ms));
 }
 
-void Elections::leader_resigned(LeaderEpoch epoch, size_t rank, int64_t now_ms) {
+void Elections::on_leader_resigned(LeaderEpoch epoch, size_t rank, int64_t now_ms) {
   if (epoch != epoch_ || role_ != Role::follower) return;
   role_ = Role::unattached;
   deadline_ms_ = now_ms + static_cast<int64_t>(rank) * options_.election_timeout_ms / 4;

@@ -49,7 +49,7 @@ class Elections {
   };
 
   // `state` is the content of the quorum-state file; null if there is none.
-  Elections(ElectionOptions options, const std::optional<QuorumState>& state, LeaderEpoch last_epoch_of_log);
+  Elections(ElectionOptions options, const std::optional<QuorumState>& state, LeaderEpoch last_log_epoch);
 
   // Sets the voters from the latest VotersRecord, which takes effect before it is committed (KIP-853).
   void set_voters(std::vector<ReplicaKey> voters, int64_t now_ms);
@@ -81,39 +81,39 @@ class Elections {
   };
   [[nodiscard]] const std::optional<Ballot>& ballot() const { return ballot_; }
   // The voters that voted for this leader, including itself.
-  [[nodiscard]] const std::set<int32_t>& supporters() const { return granted_; }
+  [[nodiscard]] const std::set<int32_t>& granting_voters() const { return granted_; }
 
   // --- events ---
 
   [[nodiscard]] int64_t wake_ms() const;
   void tick(int64_t now_ms);
 
-  struct Question {
+  struct VoteQuery {
     ReplicaKey candidate;
     LeaderEpoch epoch{0};  // for a pre-vote, the candidate's current epoch
     EpochEnd log_end;
     bool is_pre_vote = false;
     bool knows_blank_logs = true;  // the candidate counts blank votes as described above; false for Apache Kafka
   };
-  struct Answer {
+  struct VoteResult {
     protocol::ErrorCode error = protocol::ErrorCode::none;
     bool is_granted = false;
     bool is_blank = false;
   };
   // Handles a vote or pre-vote request. `log_end` is the end of the local log.
-  [[nodiscard]] Answer vote(const Question& question, EpochEnd log_end, int64_t now_ms);
-  void answered(const Ballot& ballot, int32_t voter, const Answer& answer, int64_t now_ms);
+  [[nodiscard]] VoteResult vote(const VoteQuery& request, EpochEnd log_end, int64_t now_ms);
+  void on_vote_response(const Ballot& ballot, int32_t voter, const VoteResult& response, int64_t now_ms);
 
   // Records an epoch and its leader (-1 if unknown) as reported by another node. Returns false if the epoch already has
   // a different leader, which must never happen.
-  [[nodiscard]] bool learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms);
+  [[nodiscard]] bool observe_epoch(LeaderEpoch epoch, int32_t leader, int64_t now_ms);
   // Records a fetch response from the leader. `is_caught_up`: the local log has reached the high watermark in it.
-  void hear_leader(bool is_caught_up, int64_t now_ms);
+  void on_leader_response(bool is_caught_up, int64_t now_ms);
   // The leader appears to have crashed, so start an election early. If it is still alive, the pre-vote fails.
-  void lose_leader(int64_t now_ms);
+  void on_leader_lost(int64_t now_ms);
   // Handles EndQuorumEpoch. `rank` is this node's index among the preferred successors, best first. Elections are
   // staggered by rank to avoid a split vote.
-  void leader_resigned(LeaderEpoch epoch, size_t rank, int64_t now_ms);
+  void on_leader_resigned(LeaderEpoch epoch, size_t rank, int64_t now_ms);
   // Gives up leadership, and delays this node's next campaign so that the other voters go first.
   void resign(int64_t now_ms);
 
@@ -128,12 +128,12 @@ class Elections {
     return options_.is_blank || now_ms < awaits_all_until_ms_;
   }
   [[nodiscard]] bool has_won() const;
-  [[nodiscard]] bool awaits_answer() const;
+  [[nodiscard]] bool has_pending_votes() const;
   // Returns a random time in [ms, 2 * ms), which makes split votes unlikely (Raft paper, section 5.2).
-  [[nodiscard]] int64_t spread(int64_t ms) const { return ms + static_cast<int64_t>(options_.random() % ms); }
-  void enter(LeaderEpoch epoch, int64_t now_ms);
-  void ask(bool is_pre_vote, int64_t now_ms);
-  void count(int64_t now_ms);
+  [[nodiscard]] int64_t with_jitter(int64_t ms) const { return ms + static_cast<int64_t>(options_.random() % ms); }
+  void advance_epoch(LeaderEpoch epoch, int64_t now_ms);
+  void campaign(bool is_pre_vote, int64_t now_ms);
+  void tally_votes(int64_t now_ms);
 
   ElectionOptions options_;
   std::vector<ReplicaKey> voters_;
@@ -145,14 +145,14 @@ class Elections {
   bool is_leader_from_disk_ = false;  // `leader_` has not been confirmed since startup
   bool is_behind_ = false;
   int64_t awaits_all_until_ms_ = INT64_MIN;
-  bool has_heard_leader_ = false;
+  bool has_fetched_from_leader_ = false;
   int32_t lost_leader_ = -1;  // the previous leader, if it appears to have crashed
   int64_t deadline_ms_ = 0;   // when the fetch or election timeout expires
   std::optional<Ballot> ballot_;
   uint64_t ballots_ = 0;
-  int lost_rounds_ = 0;  // failed rounds since the last leader
+  int failed_rounds_ = 0;  // failed rounds since the last leader
   std::set<int32_t> granted_;
-  std::set<int32_t> refused_;
+  std::set<int32_t> rejected_;
   size_t blank_votes_ = 0;  // number of granted votes that are blank
 };
 

@@ -23,18 +23,18 @@ struct LeaderLog {
   Offset end{0};
   LeaderEpoch last_epoch{0};
   std::optional<SnapshotId> start_snapshot;   // ends at the log start offset; null if that is 0
-  std::optional<SnapshotId> newest_snapshot;  // never the bootstrap snapshot (0-0)
+  std::optional<SnapshotId> latest_snapshot;  // never the bootstrap snapshot (0-0)
   // Returns null if the log has neither this epoch nor a later one.
   std::function<std::optional<EpochEnd>(LeaderEpoch)> end_of_epoch;
 };
 
 // At most one field is set; if neither is, the follower may continue from its fetch offset.
-struct FetchVerdict {
+struct FetchValidation {
   std::optional<EpochEnd> diverging;   // the follower must truncate to this end offset or below
   std::optional<SnapshotId> snapshot;  // the follower needs this snapshot, because the log starts too late
 };
 
 // `last_epoch` is the epoch of the record before `offset`.
-[[nodiscard]] FetchVerdict check_fetch_position(Offset offset, LeaderEpoch last_epoch, const LeaderLog& log);
+[[nodiscard]] FetchValidation check_fetch_position(Offset offset, LeaderEpoch last_epoch, const LeaderLog& log);
 
 }  // namespace moldau::raft

@@ -5,9 +5,9 @@
 
 namespace moldau::raft {
 
-static constexpr int64_t session_ms = 300'000;
+static constexpr int64_t observer_session_timeout_ms = 300'000;
 
-void Followers::fetched(const ReplicaKey& replica, Offset offset, Offset log_end, int64_t now_ms, int64_t wall_ms) {
+void Followers::on_fetch(const ReplicaKey& replica, Offset offset, Offset log_end, int64_t now_ms, int64_t wall_ms) {
   Progress& progress = progress_[replica.id];
   if (progress.directory_id != replica.directory_id) progress = {.directory_id = replica.directory_id};
   if (offset >= log_end)
@@ -16,7 +16,7 @@ void Followers::fetched(const ReplicaKey& replica, Offset offset, Offset log_end
     progress.last_caught_up_ms = std::max(progress.last_caught_up_ms, progress.last_fetch_ms);
   progress.offset = offset;
   progress.log_end_at_fetch = log_end;
-  progress.heard_ms = now_ms;
+  progress.last_contact_ms = now_ms;
   progress.last_fetch_ms = wall_ms;
 }
 
@@ -28,28 +28,28 @@ const Followers::Progress* Followers::find(const ReplicaKey& replica) const {
 
 // The largest value that a majority has reached.
 template <class Value>
-static Value of_majority(std::vector<Value> values) {
+static Value majority_value(std::vector<Value> values) {
   std::ranges::sort(values, std::greater{});
   return values.at(values.size() / 2);
 }
 
-Offset Followers::majority_end(const std::vector<ReplicaKey>& voters, const ReplicaKey& self, Offset own_end) const {
+Offset Followers::majority_end(const std::vector<ReplicaKey>& voters, const ReplicaKey& self, Offset leader_end) const {
   std::vector<Offset> ends;
-  for (const ReplicaKey& voter : voters) ends.push_back(voter.matches(self) ? own_end : end_of(voter));
-  return of_majority(std::move(ends));
+  for (const ReplicaKey& voter : voters) ends.push_back(voter.matches(self) ? leader_end : end_of(voter));
+  return majority_value(std::move(ends));
 }
 
-int64_t Followers::majority_heard_ms(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
-                                     int64_t now_ms) const {
+int64_t Followers::majority_contact_ms(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
+                                       int64_t now_ms) const {
   std::vector<int64_t> times;
   for (const ReplicaKey& voter : voters)
-    times.push_back(voter.matches(self) ? now_ms : heard_ms(voter).value_or(INT64_MIN));
-  return of_majority(std::move(times));
+    times.push_back(voter.matches(self) ? now_ms : last_contact_ms(voter).value_or(INT64_MIN));
+  return majority_value(std::move(times));
 }
 
-std::optional<int64_t> Followers::heard_ms(const ReplicaKey& replica) const {
+std::optional<int64_t> Followers::last_contact_ms(const ReplicaKey& replica) const {
   const Progress* progress = find(replica);
-  return progress == nullptr ? std::nullopt : std::optional(progress->heard_ms);
+  return progress == nullptr ? std::nullopt : std::optional(progress->last_contact_ms);
 }
 
 Offset Followers::end_of(const ReplicaKey& replica) const {
@@ -82,7 +82,8 @@ Followers::State Followers::describe(const ReplicaKey& voter) const {
 }
 
 std::vector<Followers::State> Followers::describe_observers(const std::vector<ReplicaKey>& voters, int64_t wall_ms) {
-  std::erase_if(progress_, [&](const auto& entry) { return wall_ms - entry.second.last_fetch_ms >= session_ms; });
+  std::erase_if(progress_,
+                [&](const auto& entry) { return wall_ms - entry.second.last_fetch_ms >= observer_session_timeout_ms; });
   std::vector<State> states;
   for (const auto& [id, progress] : progress_) {
     const ReplicaKey key{id, progress.directory_id};

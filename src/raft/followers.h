@@ -18,15 +18,15 @@ namespace moldau::raft {
 class Followers {
  public:
   // Records a fetch: the replica has flushed all records below `offset`. `log_end` is the leader's log end offset.
-  void fetched(const ReplicaKey& replica, Offset offset, Offset log_end, int64_t now_ms, int64_t wall_ms);
+  void on_fetch(const ReplicaKey& replica, Offset offset, Offset log_end, int64_t now_ms, int64_t wall_ms);
 
   // The highest end offset that a majority of voters has reached. `leader_end` is the leader's flushed end offset.
   [[nodiscard]] Offset majority_end(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
-                                    Offset own_end) const;
+                                    Offset leader_end) const;
   // The latest time since which a majority of voters, including the leader, has fetched; INT64_MIN if there is none.
-  [[nodiscard]] int64_t majority_heard_ms(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
-                                          int64_t now_ms) const;
-  [[nodiscard]] std::optional<int64_t> heard_ms(const ReplicaKey& replica) const;
+  [[nodiscard]] int64_t majority_contact_ms(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
+                                            int64_t now_ms) const;
+  [[nodiscard]] std::optional<int64_t> last_contact_ms(const ReplicaKey& replica) const;
   [[nodiscard]] Offset end_of(const ReplicaKey& replica) const;
   // The node's directory ID; zero if it has not reported one.
   [[nodiscard]] Uuid directory_of(int32_t node) const;
@@ -42,7 +42,7 @@ class Followers {
     Uuid directory_id;
     Offset offset{0};
     Offset log_end_at_fetch = no_offset;  // the leader's log end offset at the last fetch
-    int64_t heard_ms = 0;                 // monotonic
+    int64_t last_contact_ms = 0;          // monotonic
     int64_t last_fetch_ms = -1;
     int64_t last_caught_up_ms = -1;
   };

@@ -59,17 +59,17 @@ struct FormatRequest {
   bool is_controller = true;
   int16_t kraft_version = 1;             // 0 for a static quorum (controller.quorum.voters)
   std::vector<Voter> voters;             // initial voters of a dynamic quorum (KIP-853); may be empty
-  bool is_one_voter_of_several = false;  // this node is one of several static voters
+  bool has_static_peers = false;         // this node is one of several static voters
   std::vector<Bytes> bootstrap_records;  // FeatureLevelRecords first
   bool has_bootstrap_file = false;       // for Kafka 4.3 and older
   int64_t now_ms = 0;
   std::string date;  // for meta.properties
 };
 // The metadata directory's meta.properties comes last, so that an interrupted format leaves that directory unformatted.
-[[nodiscard]] std::vector<FileToWrite> files_of_format(const FormatRequest& request);
+[[nodiscard]] std::vector<FileToWrite> make_format_files(const FormatRequest& request);
 
 // The contents of one data directory.
-struct DirectoryFound {
+struct DirectoryContents {
   std::string directory;
   std::optional<std::string> meta_properties;  // content of the file, if it exists
   std::vector<std::string> entries;            // names of all files and subdirectories
@@ -89,13 +89,13 @@ struct DirectoriesState {
 };
 // Fails if a directory belongs to another node or cluster, two directories have the same ID, or a directory holds data
 // but no meta.properties; the error includes advice for the operator. `cluster_id` is the configured ID, if any.
-[[nodiscard]] result<DirectoriesState, std::string> recognise_directories(const std::vector<DirectoryFound>& found,
-                                                                          int32_t node_id,
-                                                                          const std::optional<std::string>& cluster_id);
+[[nodiscard]] result<DirectoriesState, std::string> classify_directories(const std::vector<DirectoryContents>& found,
+                                                                         int32_t node_id,
+                                                                         const std::optional<std::string>& cluster_id);
 
 // Refuses to format the metadata directory if another directory already holds data. In that case the cluster metadata
 // is elsewhere or lost, and a new metadata log would have no record of the existing partitions.
-[[nodiscard]] result<void, std::string> check_metadata_directory(const std::vector<DirectoryFound>& found,
+[[nodiscard]] result<void, std::string> check_metadata_directory(const std::vector<DirectoryContents>& found,
                                                                  const DirectoriesState& state,
                                                                  const std::string& metadata_directory);
 

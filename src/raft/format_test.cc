@@ -8,17 +8,17 @@ namespace moldau::raft {
 namespace {
 
 // Compares the files with Kafka's, ignoring batch timestamps.
-void expect_like_kafkas(const std::vector<FileToWrite>& files, const std::string& directory) {
+void expect_matches_kafka(const std::vector<FileToWrite>& files, const std::string& directory) {
   for (const FileToWrite& file : files) {
     const std::string name = file.path.substr(file.path.rfind('/') + 1);
-    const std::string kafkas = vector_file(directory + name);
+    const std::string expected = vector_file(directory + name);
     if (name == "meta.properties") {
-      EXPECT_EQ(as_text(file.content), kafkas);
+      EXPECT_EQ(as_text(file.content), expected);
       continue;
     }
-    EXPECT_EQ(file.content.size(), kafkas.size()) << name;
+    EXPECT_EQ(file.content.size(), expected.size()) << name;
     const auto ours = read_snapshot(file.content);
-    const auto theirs = read_snapshot(as_bytes(kafkas));
+    const auto theirs = read_snapshot(as_bytes(expected));
     ASSERT_TRUE(ours && theirs) << name;
     EXPECT_EQ(ours->records, theirs->records);
     EXPECT_EQ(ours->voters, theirs->voters);
@@ -40,13 +40,14 @@ TEST(Format, writes_the_same_files_as_kafka_4_3) {
   request.bootstrap_records = bootstrap.records;
   request.now_ms = first.last_contained_log_timestamp_ms;
   request.date = "Sun Nov 22 16:32:39 UTC 2026";
-  const auto files = files_of_format(request);
+  const auto files = make_format_files(request);
   ASSERT_EQ(files.size(), 3U);
-  expect_like_kafkas(files, "restarted/");
+  expect_matches_kafka(files, "restarted/");
   EXPECT_EQ(files.back().path, "meta.properties");
 
   request.voters.clear();  // --no-initial-controllers
-  for (const FileToWrite& file : files_of_format(request)) EXPECT_FALSE(file.path.starts_with("__cluster_metadata-0"));
+  for (const FileToWrite& file : make_format_files(request))
+    EXPECT_FALSE(file.path.starts_with("__cluster_metadata-0"));
 }
 
 TEST(Format, writes_the_same_files_as_kafka_4_4) {
@@ -60,68 +61,70 @@ TEST(Format, writes_the_same_files_as_kafka_4_4) {
   request.bootstrap_records = first.records;
   request.now_ms = first.last_contained_log_timestamp_ms;
   request.date = "Fri Dec 18 17:14:29 UTC 2026";
-  auto files = files_of_format(request);
+  auto files = make_format_files(request);
   ASSERT_EQ(files.size(), 2U);
-  expect_like_kafkas(files, "4.4/");
+  expect_matches_kafka(files, "4.4/");
 
   request.voters.clear();  // a static quorum: controller.quorum.voters
   request.kraft_version = 0;
-  files = files_of_format(request);
+  files = make_format_files(request);
   ASSERT_EQ(files.size(), 2U);
   EXPECT_EQ(read_snapshot(files.front().content)->records, first.records);
 
   request.is_controller = false;
-  files = files_of_format(request);
+  files = make_format_files(request);
   ASSERT_EQ(files.size(), 1U);
   EXPECT_EQ(files.front().path, "meta.properties");
 }
 
-DirectoryFound formatted(std::string directory, int32_t node, std::string_view directory_id,
-                         std::string cluster = "c") {
-  DirectoryFound found;
+DirectoryContents formatted(std::string directory, int32_t node, std::string_view directory_id,
+                            std::string cluster = "c") {
+  DirectoryContents found;
   found.directory = std::move(directory);
   found.meta_properties = write_meta_properties({1, std::move(cluster), node, id(directory_id)}, "");
   found.entries = {"meta.properties", "topic-0"};
   return found;
 }
-DirectoryFound empty_directory(std::string directory) {
-  DirectoryFound found;
+DirectoryContents empty_directory(std::string directory) {
+  DirectoryContents found;
   found.directory = std::move(directory);
   found.entries = {"lost+found"};
   return found;
 }
 
 TEST(Directories, recognizes_empty_and_formatted_directories) {
-  auto state = recognise_directories({empty_directory("/a"), empty_directory("/b")}, 1, std::nullopt);
+  auto state = classify_directories({empty_directory("/a"), empty_directory("/b")}, 1, std::nullopt);
   ASSERT_TRUE(state);
   EXPECT_EQ(state->kind, DirectoriesState::Kind::unformatted);
   EXPECT_EQ(state->to_format, (std::vector<std::string>{"/a", "/b"}));
 
-  state = recognise_directories({formatted("/a", 1, one), formatted("/b", 1, two)}, 1, std::nullopt);
+  state = classify_directories({formatted("/a", 1, directory_one), formatted("/b", 1, directory_two)}, 1, std::nullopt);
   ASSERT_TRUE(state);
   EXPECT_EQ(state->kind, DirectoriesState::Kind::formatted);
   EXPECT_EQ(state->cluster_id, "c");
-  EXPECT_EQ(state->directory_ids.at("/b"), id(two));
+  EXPECT_EQ(state->directory_ids.at("/b"), id(directory_two));
 
-  state = recognise_directories({formatted("/a", 1, one), empty_directory("/b")}, 1, std::nullopt);
+  state = classify_directories({formatted("/a", 1, directory_one), empty_directory("/b")}, 1, std::nullopt);
   ASSERT_TRUE(state);
   EXPECT_EQ(state->kind, DirectoriesState::Kind::incomplete);
   EXPECT_EQ(state->to_format, (std::vector<std::string>{"/b"}));
 }
 
 TEST(Directories, rejects_foreign_directories_with_advice) {
-  const auto error_of = [](const std::vector<DirectoryFound>& found, const std::optional<std::string>& cluster) {
-    const auto state = recognise_directories(found, 1, cluster);
+  const auto error_of = [](const std::vector<DirectoryContents>& found, const std::optional<std::string>& cluster) {
+    const auto state = classify_directories(found, 1, cluster);
     return state ? std::string() : state.error();
   };
-  EXPECT_NE(error_of({formatted("/a", 2, one)}, {}).find("set node.id=2"), std::string::npos);
-  EXPECT_NE(error_of({formatted("/a", 1, one)}, "other").find("cluster c"), std::string::npos);
-  EXPECT_NE(error_of({formatted("/a", 1, one), formatted("/b", 1, two, "d")}, {}).find("cluster d"), std::string::npos);
-  EXPECT_NE(error_of({formatted("/a", 1, one), formatted("/b", 1, one)}, {}).find("copy"), std::string::npos);
-  DirectoryFound with_data = empty_directory("/a");
+  EXPECT_NE(error_of({formatted("/a", 2, directory_one)}, {}).find("set node.id=2"), std::string::npos);
+  EXPECT_NE(error_of({formatted("/a", 1, directory_one)}, "other").find("cluster c"), std::string::npos);
+  EXPECT_NE(error_of({formatted("/a", 1, directory_one), formatted("/b", 1, directory_two, "d")}, {}).find("cluster d"),
+            std::string::npos);
+  EXPECT_NE(error_of({formatted("/a", 1, directory_one), formatted("/b", 1, directory_one)}, {}).find("copy"),
+            std::string::npos);
+  DirectoryContents with_data = empty_directory("/a");
   with_data.entries.push_back("topic-0");
   EXPECT_NE(error_of({with_data}, {}).find("topic-0"), std::string::npos);
-  DirectoryFound with_log = empty_directory("/a");
+  DirectoryContents with_log = empty_directory("/a");
   with_log.has_metadata_log = true;
   EXPECT_NE(error_of({with_log}, {}).find("metadata log"), std::string::npos);
 }
@@ -131,25 +134,25 @@ TEST(Directories, a_new_directory_gets_no_voters_and_leaves_the_metadata_directo
   request.cluster_id = "c";
   request.directories = {"/b"};
   request.metadata_directory = "/a";
-  request.directory_ids = {{"/a", id(one)}, {"/b", id(two)}};
-  const auto files = files_of_format(request);
+  request.directory_ids = {{"/a", id(directory_one)}, {"/b", id(directory_two)}};
+  const auto files = make_format_files(request);
   ASSERT_EQ(files.size(), 1U);
   for (const FileToWrite& file : files) EXPECT_EQ(file.directory, "/b") << file.path;
 }
 
 TEST(Directories, does_not_format_an_empty_metadata_directory_if_others_hold_data) {
-  const auto problem = [](const DirectoryFound& other) {
-    const std::vector<DirectoryFound> found = {empty_directory("/meta"), other};
-    const auto state = recognise_directories(found, 1, std::nullopt);
+  const auto problem = [](const DirectoryContents& other) {
+    const std::vector<DirectoryContents> found = {empty_directory("/meta"), other};
+    const auto state = classify_directories(found, 1, std::nullopt);
     EXPECT_TRUE(state);
     const auto checked = check_metadata_directory(found, *state, "/meta");
     return checked ? std::string() : checked.error();
   };
-  DirectoryFound other = formatted("/data", 1, one);
+  DirectoryContents other = formatted("/data", 1, directory_one);
   EXPECT_NE(problem(other).find("/data holds partitions"), std::string::npos) << problem(other);
   other.has_metadata_log = true;
   EXPECT_NE(problem(other).find("metadata.log.dir=/data"), std::string::npos) << problem(other);
-  other = formatted("/data", 1, one);
+  other = formatted("/data", 1, directory_one);
   other.entries = {"meta.properties",
                    "bootstrap.checkpoint"};  // formatting was interrupted before the metadata directory
   EXPECT_EQ(problem(other), "");
@@ -157,9 +160,9 @@ TEST(Directories, does_not_format_an_empty_metadata_directory_if_others_hold_dat
 }
 
 TEST(Directories, restarts_an_interrupted_format) {
-  DirectoryFound half = empty_directory("/a");
-  half.entries = {"bootstrap.checkpoint", "__cluster_metadata-0", "meta.properties.tmp"};
-  const auto state = recognise_directories({half}, 1, std::nullopt);
+  DirectoryContents partial = empty_directory("/a");
+  partial.entries = {"bootstrap.checkpoint", "__cluster_metadata-0", "meta.properties.tmp"};
+  const auto state = classify_directories({partial}, 1, std::nullopt);
   ASSERT_TRUE(state) << state.error();
   EXPECT_EQ(state->kind, DirectoriesState::Kind::unformatted);
 }

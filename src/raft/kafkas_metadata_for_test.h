@@ -15,7 +15,7 @@ inline constexpr auto first_checkpoint = "00000000000000000000-0000000000.checkp
 inline constexpr auto first_segment = "00000000000000000000.log";
 
 inline Uuid id(std::string_view text) { return Uuid::parse(text).value(); }
-inline constexpr auto one = "AAAAAAAAAAEAAAAAAAAAAQ";
-inline constexpr auto two = "AAAAAAAAAAIAAAAAAAAAAg";
+inline constexpr auto directory_one = "AAAAAAAAAAEAAAAAAAAAAQ";
+inline constexpr auto directory_two = "AAAAAAAAAAIAAAAAAAAAAg";
 
 }  // namespace moldau::raft

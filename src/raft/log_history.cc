@@ -8,10 +8,10 @@
 
 namespace moldau::raft {
 
-static result<void, std::string> check_kraft_version(std::string_view what, int16_t version) {
-  if (version <= highest_kraft_version) return {};
-  return fail(fmt::format("{} has kraft.version {}, but this release supports up to {}: use a newer Moldau", what,
-                          version, highest_kraft_version));
+static result<void, std::string> check_kraft_version(std::string_view source, int16_t version) {
+  if (version <= max_kraft_version) return {};
+  return fail(fmt::format("{} has kraft.version {}, but this release supports up to {}: use a newer Moldau", source,
+                          version, max_kraft_version));
 }
 
 result<LogHistory, std::string> LogHistory::open(SnapshotPolicy policy, const Snapshot* snapshot, SnapshotId id) {
@@ -68,28 +68,28 @@ void LogHistory::truncate(Offset end) {
   if (end >= end_) return;
   end_ = end;
   while (!epoch_starts_.empty() && epoch_starts_.back().offset >= end) epoch_starts_.pop_back();
-  while (changes_.size() > 1 && changes_.back().at >= end) changes_.pop_back();
+  while (changes_.size() > 1 && changes_.back().offset >= end) changes_.pop_back();
 }
 
 const LogHistory::Quorum& LogHistory::quorum_below(Offset end) const {
   const Quorum* found = &changes_.front().quorum;
   for (const Change& change : changes_)
-    if (change.at < end) found = &change.quorum;
+    if (change.offset < end) found = &change.quorum;
   return *found;
 }
 
 bool LogHistory::may_be_voter(const ReplicaKey& replica, Offset committed) const {
-  const auto names_it = [&replica](const Quorum& quorum) {
+  const auto contains_replica = [&replica](const Quorum& quorum) {
     return std::ranges::any_of(quorum.voters, [&replica](const Voter& voter) {
       return ReplicaKey{voter.id, voter.directory_id}.matches(replica);
     });
   };
-  return names_it(quorum_below(committed)) || std::ranges::any_of(changes_, [&](const Change& change) {
-           return change.at >= committed && names_it(change.quorum);
+  return contains_replica(quorum_below(committed)) || std::ranges::any_of(changes_, [&](const Change& change) {
+           return change.offset >= committed && contains_replica(change.quorum);
          });
 }
 
-bool LogHistory::wants_snapshot(Offset committed, int64_t now_ms) const {
+bool LogHistory::is_snapshot_due(Offset committed, int64_t now_ms) const {
   if (committed <= latest_snapshot_.end_offset) return false;
   if (bytes_since_snapshot_ >= policy_.max_bytes_between) return true;
   return policy_.max_interval_ms > 0 && snapshot_time_ms_ && now_ms - *snapshot_time_ms_ >= policy_.max_interval_ms;

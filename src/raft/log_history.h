@@ -53,7 +53,7 @@ class LogHistory {
   // the high watermark is unknown after a restart.
   [[nodiscard]] bool may_be_voter(const ReplicaKey& replica, Offset committed) const;
   // The offset of the batch that last changed quorum().
-  [[nodiscard]] Offset quorum_since() const { return changes_.back().at; }
+  [[nodiscard]] Offset quorum_change_offset() const { return changes_.back().offset; }
 
   [[nodiscard]] SnapshotId latest_snapshot() const { return latest_snapshot_; }
   // Starts the snapshot interval timer, unless it is already running.
@@ -61,7 +61,7 @@ class LogHistory {
     if (!snapshot_time_ms_) snapshot_time_ms_ = now_ms;
   }
   // Whether a snapshot up to `committed` is due, based on the bytes appended or the time elapsed since the last one.
-  [[nodiscard]] bool wants_snapshot(Offset committed, int64_t now_ms) const;
+  [[nodiscard]] bool is_snapshot_due(Offset committed, int64_t now_ms) const;
   // The ID of a snapshot of all records below `end`, which must be a batch boundary.
   [[nodiscard]] SnapshotId snapshot_id(Offset end) const;
   // Encodes a snapshot file. `records` are the image's encoded records.
@@ -76,7 +76,7 @@ class LogHistory {
     Offset offset;
   };
   struct Change {
-    Offset at;
+    Offset offset;
     Quorum quorum;  // effective from this offset
   };
 

@@ -13,16 +13,16 @@ namespace moldau::raft {
 
 namespace {
 
-constexpr size_t length_at = 8;
-constexpr size_t epoch_at = 12;
-constexpr size_t magic_at = 16;
-constexpr size_t crc_at = 17;
-constexpr size_t attributes_at = 21;
-constexpr size_t last_offset_delta_at = 23;
-constexpr size_t max_timestamp_at = 35;
-constexpr size_t count_at = 57;
+constexpr size_t length_offset = 8;
+constexpr size_t epoch_offset = 12;
+constexpr size_t magic_offset = 16;
+constexpr size_t crc_offset = 17;
+constexpr size_t attributes_offset = 21;
+constexpr size_t last_offset_delta_offset = 23;
+constexpr size_t max_timestamp_offset = 35;
+constexpr size_t count_offset = 57;
 constexpr size_t header_bytes = 61;
-constexpr size_t smallest_record_bytes = 7;
+constexpr size_t min_record_bytes = 7;
 constexpr int16_t control_attribute = 0x20;
 constexpr int16_t codec_mask = 0x07;
 
@@ -73,8 +73,8 @@ Bytes write_batch(Offset base_offset, LeaderEpoch epoch, int64_t timestamp_ms, b
   writer.int32(static_cast<int32_t>(records.size()));
   for (size_t i = 0; i < records.size(); ++i) write_record(writer, static_cast<int32_t>(i), records[i]);
   Bytes batch = writer.take();
-  store_be<int32_t>(batch.data() + length_at, static_cast<int32_t>(batch.size() - epoch_at));
-  store_be<uint32_t>(batch.data() + crc_at, crc32c(ByteView(batch).subspan(attributes_at)));
+  store_be<int32_t>(batch.data() + length_offset, static_cast<int32_t>(batch.size() - epoch_offset));
+  store_be<uint32_t>(batch.data() + crc_offset, crc32c(ByteView(batch).subspan(attributes_offset)));
   return batch;
 }
 
@@ -117,23 +117,23 @@ result<void, std::string> read_control_record(ByteView key, ByteView value, std:
 }
 
 result<MetadataBatch, std::string> read_batch(ByteView bytes) {
-  const std::byte* at = bytes.data();
+  const std::byte* header = bytes.data();
   MetadataBatch batch;
-  batch.base_offset = Offset(load_be<int64_t>(at));
-  batch.epoch = LeaderEpoch(load_be<int32_t>(at + epoch_at));
+  batch.base_offset = Offset(load_be<int64_t>(header));
+  batch.epoch = LeaderEpoch(load_be<int32_t>(header + epoch_offset));
   batch.size_bytes = static_cast<uint32_t>(bytes.size());
-  if (const auto magic = load_be<int8_t>(at + magic_at); magic != 2)
+  if (const auto magic = load_be<int8_t>(header + magic_offset); magic != 2)
     return fail(fmt::format("has magic {}, not 2", magic));
-  if (load_be<uint32_t>(at + crc_at) != crc32c(bytes.subspan(attributes_at)))
+  if (load_be<uint32_t>(header + crc_offset) != crc32c(bytes.subspan(attributes_offset)))
     return fail(std::string("has an invalid CRC"));
-  const auto attributes = load_be<int16_t>(at + attributes_at);
+  const auto attributes = load_be<int16_t>(header + attributes_offset);
   if ((attributes & codec_mask) != 0) return fail(std::string("is compressed, but metadata batches never are"));
   batch.is_control = (attributes & control_attribute) != 0;
-  batch.timestamp_ms = load_be<int64_t>(at + max_timestamp_at);
-  batch.record_count = load_be<int32_t>(at + count_at);
+  batch.timestamp_ms = load_be<int64_t>(header + max_timestamp_offset);
+  batch.record_count = load_be<int32_t>(header + count_offset);
   if (batch.base_offset.value() < 0 || batch.record_count <= 0 ||
-      load_be<int32_t>(at + last_offset_delta_at) != batch.record_count - 1 ||
-      static_cast<size_t>(batch.record_count) > (bytes.size() - header_bytes) / smallest_record_bytes)
+      load_be<int32_t>(header + last_offset_delta_offset) != batch.record_count - 1 ||
+      static_cast<size_t>(batch.record_count) > (bytes.size() - header_bytes) / min_record_bytes)
     return fail(fmt::format("has an invalid offset ({}) or record count ({})", batch.base_offset, batch.record_count));
 
   protocol::Reader reader(bytes.subspan(header_bytes));
@@ -187,14 +187,14 @@ Bytes write_control_batch(Offset base_offset, LeaderEpoch epoch, int64_t timesta
   return write_batch(base_offset, epoch, timestamp_ms, true, entries);
 }
 
-result<BatchesRead, std::string> read_batches(ByteView bytes) {
-  BatchesRead read;
+result<ParsedBatches, std::string> read_batches(ByteView bytes) {
+  ParsedBatches read;
   while (bytes.size() - read.valid_bytes >= header_bytes) {
     const ByteView rest = bytes.subspan(read.valid_bytes);
-    const auto length = load_be<int32_t>(rest.data() + length_at);
-    if (length < static_cast<int32_t>(header_bytes - epoch_at))
+    const auto length = load_be<int32_t>(rest.data() + length_offset);
+    if (length < static_cast<int32_t>(header_bytes - epoch_offset))
       return fail(fmt::format("the batch at position {} has an invalid length of {}", read.valid_bytes, length));
-    const size_t size = static_cast<size_t>(length) + epoch_at;
+    const size_t size = static_cast<size_t>(length) + epoch_offset;
     if (size > rest.size()) break;
     auto batch = read_batch(rest.first(size));
     if (!batch) return fail(fmt::format("the batch at position {} {}", read.valid_bytes, batch.error()));

@@ -41,11 +41,11 @@ struct MetadataBatch {
 [[nodiscard]] Bytes write_control_batch(Offset base_offset, LeaderEpoch epoch, int64_t timestamp_ms,
                                         std::span<const ControlRecord> records);
 
-struct BatchesRead {
+struct ParsedBatches {
   std::vector<MetadataBatch> batches;
   size_t valid_bytes = 0;  // size of all complete batches; less than the input if the last one is truncated
 };
 // Reads all complete batches in `bytes`. If a batch is corrupt (length, CRC or records), the error gives its position.
-[[nodiscard]] result<BatchesRead, std::string> read_batches(ByteView bytes);
+[[nodiscard]] result<ParsedBatches, std::string> read_batches(ByteView bytes);
 
 }  // namespace moldau::raft

@@ -15,14 +15,14 @@ TEST(MetadataBatch, kafka_batches_round_trip_byte_for_byte) {
     const auto read = read_batches(as_bytes(file));
     ASSERT_TRUE(read) << read.error();
     EXPECT_EQ(read->valid_bytes, file.size());
-    Bytes again;
+    Bytes rewritten;
     for (const MetadataBatch& batch : read->batches) {
       const Bytes bytes = batch.is_control
                               ? write_control_batch(batch.base_offset, batch.epoch, batch.timestamp_ms, batch.control)
                               : write_data_batch(batch.base_offset, batch.epoch, batch.timestamp_ms, batch.data);
-      again.insert(again.end(), bytes.begin(), bytes.end());
+      rewritten.insert(rewritten.end(), bytes.begin(), bytes.end());
     }
-    EXPECT_EQ(to_hex(again), to_hex(as_bytes(file))) << directory;
+    EXPECT_EQ(to_hex(rewritten), to_hex(as_bytes(file))) << directory;
   }
 }
 
@@ -31,11 +31,11 @@ TEST(MetadataBatch, torn_tail_ends_log_and_corruption_is_an_error) {
   const auto torn = read_batches(as_bytes(file).first(file.size() - 5));
   ASSERT_TRUE(torn);
   EXPECT_LT(torn->valid_bytes, file.size() - 5);
-  for (const size_t at : {17UZ, 61UZ, 100UZ}) {
-    std::string damaged = file;
-    damaged[at] = static_cast<char>(damaged[at] ^ 0x10);
-    const auto read = read_batches(as_bytes(damaged));
-    ASSERT_FALSE(read) << at;
+  for (const size_t position : {17UZ, 61UZ, 100UZ}) {
+    std::string corrupted = file;
+    corrupted[position] = static_cast<char>(corrupted[position] ^ 0x10);
+    const auto read = read_batches(as_bytes(corrupted));
+    ASSERT_FALSE(read) << position;
     EXPECT_NE(read.error().find("position 0"), std::string::npos) << read.error();
   }
 }
@@ -58,9 +58,9 @@ TEST(SnapshotFile, kafka_snapshot_round_trips_except_for_timestamps) {
   ASSERT_TRUE(snapshot.voters);
   EXPECT_EQ(snapshot.voters->front().endpoints, (std::vector<VoterEndpoint>{{"CONTROLLER", "127.0.0.1", 21011}}));
   EXPECT_EQ(snapshot.records.size(), 147U);
-  const Bytes again = write_snapshot(snapshot, *parse_snapshot_file_name(name), 5);
-  EXPECT_EQ(again.size(), file.size());
-  const auto read = read_snapshot(again);
+  const Bytes rewritten = write_snapshot(snapshot, *parse_snapshot_file_name(name), 5);
+  EXPECT_EQ(rewritten.size(), file.size());
+  const auto read = read_snapshot(rewritten);
   ASSERT_TRUE(read);
   EXPECT_EQ(read->records, snapshot.records);
   EXPECT_EQ(read->voters, snapshot.voters);
@@ -105,7 +105,8 @@ TEST(QuorumState, version_0_has_static_voters) {
 
 TEST(QuorumState, invalid_files_are_errors) {
   const std::string good = vector_file("clean/quorum-state");
-  for (size_t cut = 0; cut < good.size(); ++cut) EXPECT_FALSE(read_quorum_state(good.substr(0, cut))) << cut;
+  for (size_t length = 0; length < good.size(); ++length)
+    EXPECT_FALSE(read_quorum_state(good.substr(0, length))) << length;
   EXPECT_FALSE(read_quorum_state(std::string(10'000, '[')));
   EXPECT_FALSE(read_quorum_state(R"({"leaderId":1,"leaderEpoch":2,"votedId":-1,"data_version":2})"));
 }

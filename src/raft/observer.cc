@@ -26,9 +26,12 @@ std::optional<Server> endpoint_of(const auto& nodes, int32_t id) {
 std::vector<Server> with_voters(std::vector<Server> servers, const std::vector<Voter>& voters, int32_t self,
                                 std::string_view listener_name) {
   for (const Voter& voter : voters) {
-    const VoterEndpoint* at = voter.id == self ? nullptr : find_endpoint(voter.endpoints, listener_name);
-    const auto is_at = [at](const Server& server) { return server.host == at->host && server.port == at->port; };
-    if (at != nullptr && std::ranges::none_of(servers, is_at)) servers.push_back({voter.id, at->host, at->port});
+    const VoterEndpoint* endpoint = voter.id == self ? nullptr : find_endpoint(voter.endpoints, listener_name);
+    const auto has_same_address = [endpoint](const Server& server) {
+      return server.host == endpoint->host && server.port == endpoint->port;
+    };
+    if (endpoint != nullptr && std::ranges::none_of(servers, has_same_address))
+      servers.push_back({voter.id, endpoint->host, endpoint->port});
   }
   return servers;
 }
@@ -37,7 +40,7 @@ Observer::Observer(ObserverOptions options, LeaderEpoch epoch) : options_(std::m
   MOLDAU_ASSERT(!options_.bootstrap.empty());
 }
 
-void Observer::enter(LeaderEpoch epoch, const std::optional<Server>& leader) {
+void Observer::observe_epoch(LeaderEpoch epoch, const std::optional<Server>& leader) {
   if (epoch < epoch_) return;
   if (epoch > epoch_) leader_.reset();
   epoch_ = epoch;
@@ -77,43 +80,43 @@ std::optional<Server> Observer::bootstrap_server(int32_t id) const {
 
 // Every response reports the leader of the sender's epoch; stale epochs are ignored. Kafka releases before 3.9 omit the
 // endpoint, but their voters are static, so it is in controller.quorum.voters.
-std::optional<Observer::Retry> Observer::take_leader(const NamedLeader& named, ErrorCode error) {
-  if (named.epoch < epoch_.value()) {
-    on_silence();
-    return Retry{.reason =
-                     fmt::format("the controller is in stale epoch {}; this node is in epoch {}", named.epoch, epoch_)};
+std::optional<Observer::Retry> Observer::update_leader(const ReportedLeader& reported, ErrorCode error) {
+  if (reported.epoch < epoch_.value()) {
+    on_request_failed();
+    return Retry{
+        .reason = fmt::format("the controller is in stale epoch {}; this node is in epoch {}", reported.epoch, epoch_)};
   }
-  const bool is_known = leader_ && leader_->id == named.id && named.epoch == epoch_.value();
-  const Server asked = server();
-  if (named.epoch > epoch_.value()) leader_.reset();
-  epoch_ = LeaderEpoch(named.epoch);
-  if (!is_known && named.id >= 0 && named.id != options_.node_id) {
-    leader_ = named.endpoint ? named.endpoint : bootstrap_server(named.id);
-    if (!leader_ && error == ErrorCode::none) leader_ = Server{named.id, asked.host, asked.port};
+  const bool is_known = leader_ && leader_->id == reported.id && reported.epoch == epoch_.value();
+  const Server target = server();
+  if (reported.epoch > epoch_.value()) leader_.reset();
+  epoch_ = LeaderEpoch(reported.epoch);
+  if (!is_known && reported.id >= 0 && reported.id != options_.node_id) {
+    leader_ = reported.endpoint ? reported.endpoint : bootstrap_server(reported.id);
+    if (!leader_ && error == ErrorCode::none) leader_ = Server{reported.id, target.host, target.port};
   }
   if (error == ErrorCode::none) return std::nullopt;
   if (error == ErrorCode::fenced_leader_epoch || error == ErrorCode::not_leader_or_follower) {
-    if (!is_known && named.id >= 0 && leader_)
-      return Retry{.is_urgent = true, .reason = fmt::format("the leader is node {}", named.id)};
-    on_silence();
+    if (!is_known && reported.id >= 0 && leader_)
+      return Retry{.is_immediate = true, .reason = fmt::format("the leader is node {}", reported.id)};
+    on_request_failed();
     return Retry{.reason = "the controller has no known quorum leader"};
   }
-  on_silence();
+  on_request_failed();
   return Retry{.reason = std::string(protocol::error_message(error))};
 }
 
-Observer::Step Observer::on_fetched(const protocol::FetchResponse& response) {
+Observer::Step Observer::on_fetch_response(const protocol::FetchResponse& response) {
   if (response.error_code == ErrorCode::inconsistent_cluster_id) return WrongCluster{};
   if (response.error_code != ErrorCode::none || response.responses.empty() ||
       response.responses.front().partitions.empty()) {
-    on_silence();
+    on_request_failed();
     return Retry{.reason = std::string(protocol::error_message(response.error_code))};
   }
   const auto& partition = response.responses.front().partitions.front();
   const int32_t leader = partition.current_leader.leader_id;
   if (auto retry =
-          take_leader({leader, partition.current_leader.leader_epoch, endpoint_of(response.node_endpoints, leader)},
-                      partition.error_code))
+          update_leader({leader, partition.current_leader.leader_epoch, endpoint_of(response.node_endpoints, leader)},
+                        partition.error_code))
     return std::move(*retry);
   if (partition.diverging_epoch.epoch >= 0)
     return Truncate{LeaderEpoch(partition.diverging_epoch.epoch), Offset(partition.diverging_epoch.end_offset)};
@@ -139,31 +142,31 @@ protocol::FetchSnapshotRequest Observer::fetch_snapshot(SnapshotId id, int64_t p
   return request;
 }
 
-std::variant<Observer::Piece, Observer::Retry> Observer::on_snapshot_piece(
+std::variant<Observer::Chunk, Observer::Retry> Observer::on_snapshot_response(
     const protocol::FetchSnapshotResponse& response, SnapshotId id, int64_t position) {
   if (response.error_code != ErrorCode::none || response.topics.empty() || response.topics.front().partitions.empty()) {
-    on_silence();
+    on_request_failed();
     return Retry{.reason = std::string(protocol::error_message(response.error_code))};
   }
   const auto& partition = response.topics.front().partitions.front();
   // The leader may delete a snapshot while it is being downloaded.
   if (partition.error_code == ErrorCode::snapshot_not_found)
-    return Retry{.is_urgent = true, .reason = "the leader has deleted the snapshot"};
+    return Retry{.is_immediate = true, .reason = "the leader has deleted the snapshot"};
   if (partition.error_code != ErrorCode::none) {
     const int32_t leader = partition.current_leader.leader_id;
     const auto retry =
-        take_leader({leader, partition.current_leader.leader_epoch, endpoint_of(response.node_endpoints, leader)},
-                    partition.error_code);
+        update_leader({leader, partition.current_leader.leader_epoch, endpoint_of(response.node_endpoints, leader)},
+                      partition.error_code);
     return retry.value_or(Retry{});
   }
   const bool is_next = partition.snapshot_id.end_offset == id.end_offset.value() &&
                        partition.snapshot_id.epoch == id.epoch.value() && partition.position == position &&
                        !partition.unaligned_records.bytes.empty();
   if (!is_next) return Retry{.reason = "the FetchSnapshot response does not contain the requested chunk"};
-  return Piece{.bytes = partition.unaligned_records.bytes, .size_bytes = partition.size};
+  return Chunk{.bytes = partition.unaligned_records.bytes, .size_bytes = partition.size};
 }
 
-void Observer::on_silence() {
+void Observer::on_request_failed() {
   // Move to the next server even if this one reported a leader, because its view may be permanently stale.
   next_bootstrap_ = (next_bootstrap_ + 1) % options_.bootstrap.size();
   leader_.reset();

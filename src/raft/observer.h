@@ -72,7 +72,7 @@ class Observer {
   };
   // Retry, possibly with another server. `is_immediate` skips the backoff, as when the response identified the leader.
   struct Retry {
-    bool is_urgent = false;
+    bool is_immediate = false;
     std::string reason;
   };
   // The servers belong to another cluster.
@@ -88,35 +88,35 @@ class Observer {
   [[nodiscard]] const std::optional<Server>& leader() const { return leader_; }
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
   // Reports an epoch, and optionally its leader, that this node learned outside of fetching.
-  void enter(LeaderEpoch epoch, const std::optional<Server>& leader = {});
+  void observe_epoch(LeaderEpoch epoch, const std::optional<Server>& leader = {});
   // Replaces the bootstrap servers; `servers` must not be empty.
   void set_bootstrap(std::vector<Server> servers);
 
   [[nodiscard]] protocol::FetchRequest fetch(const LogEnd& log) const;
   // The records in the step are views into the response.
-  [[nodiscard]] Step on_fetched(const protocol::FetchResponse& response);
+  [[nodiscard]] Step on_fetch_response(const protocol::FetchResponse& response);
 
   // Snapshots are downloaded in chunks; `position` is the number of bytes received so far.
   [[nodiscard]] protocol::FetchSnapshotRequest fetch_snapshot(SnapshotId id, int64_t position) const;
-  struct Piece {
+  struct Chunk {
     ByteView bytes;
     int64_t size_bytes = 0;  // total snapshot size
   };
   // On Retry, abandon the download and return to fetch().
-  [[nodiscard]] std::variant<Piece, Retry> on_snapshot_piece(const protocol::FetchSnapshotResponse& response,
-                                                             SnapshotId id, int64_t position);
+  [[nodiscard]] std::variant<Chunk, Retry> on_snapshot_response(const protocol::FetchSnapshotResponse& response,
+                                                                SnapshotId id, int64_t position);
 
   // Call when a request fails or times out.
-  void on_silence();
+  void on_request_failed();
 
  private:
-  struct NamedLeader {
+  struct ReportedLeader {
     int32_t id = -1;
     int32_t epoch = -1;
     std::optional<Server> endpoint;
   };
   // Returns null if the response is a success from the current leader.
-  [[nodiscard]] std::optional<Retry> take_leader(const NamedLeader& named, protocol::ErrorCode error);
+  [[nodiscard]] std::optional<Retry> update_leader(const ReportedLeader& reported, protocol::ErrorCode error);
   [[nodiscard]] std::optional<Server> bootstrap_server(int32_t id) const;
 
   ObserverOptions options_;

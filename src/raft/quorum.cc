@@ -74,12 +74,12 @@ result<void, std::string> Quorum::check_voters(const std::optional<QuorumState>&
   if (voter.id != node_id() && !voter.endpoints.empty()) return {};  // this node was removed and is now an observer
   if (voter.id != node_id())
     return fail(fmt::format("the metadata quorum's voter is node {}, but node.id is {}", voter.id, node_id()));
-  const Uuid& own = elections_.self().directory_id;
-  if (!voter.directory_id.is_zero() && voter.directory_id != own)
+  const Uuid& local_directory_id = elections_.self().directory_id;
+  if (!voter.directory_id.is_zero() && voter.directory_id != local_directory_id)
     return fail(
         fmt::format("the metadata quorum's voter has directory ID {}, but metadata.log.dir has {}: set it to the "
                     "directory that holds the metadata log",
-                    voter.directory_id, own));
+                    voter.directory_id, local_directory_id));
   return {};
 }
 
@@ -108,9 +108,9 @@ void Quorum::voters_changed(int64_t now_ms) {
 // jump keeps them from mistaking this batch for one of those records.
 Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
   MOLDAU_ASSERT(kraft_version() >= 1);
-  (void)elections_.learn(LeaderEpoch(epoch().value() + take_over_epochs), -1, now_ms);
+  (void)elections_.observe_epoch(LeaderEpoch(epoch().value() + take_over_epochs), -1, now_ms);
   const std::vector<ControlRecord> records{voters_record({{node_id(), elections_.self().directory_id, endpoints()}})};
-  return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
 // --- leader only ---
@@ -126,7 +126,7 @@ Bytes Quorum::begin_epoch(int64_t wall_ms) {
   protocol::LeaderChangeMessage change;
   change.leader_id = node_id();
   for (const Voter& voter : voters()) change.voters.push_back({voter.id, {}, {}});
-  for (const int32_t supporter : elections_.supporters()) change.granting_voters.push_back({supporter, {}, {}});
+  for (const int32_t voter_id : elections_.granting_voters()) change.granting_voters.push_back({voter_id, {}, {}});
   records.emplace_back(std::move(change));
   if (const LogHistory::Quorum& quorum = history_.quorum(); quorum.kraft_version >= 1) {
     if (!quorum.is_version_in_log) {
@@ -134,36 +134,36 @@ Bytes Quorum::begin_epoch(int64_t wall_ms) {
       version.kraft_version = quorum.kraft_version;
       records.emplace_back(version);
     }
-    std::vector<Voter> now = quorum.voters;
-    const auto self = std::ranges::find(now, node_id(), &Voter::id);
-    const bool has_moved = self != now.end() && !endpoints_.empty() && self->endpoints != endpoints_;
-    if (has_moved) self->endpoints = endpoints_;
-    if (!quorum.are_voters_in_log || has_moved) records.emplace_back(voters_record(now));
+    std::vector<Voter> current_voters = quorum.voters;
+    const auto self = std::ranges::find(current_voters, node_id(), &Voter::id);
+    const bool endpoints_changed = self != current_voters.end() && !endpoints_.empty() && self->endpoints != endpoints_;
+    if (endpoints_changed) self->endpoints = endpoints_;
+    if (!quorum.are_voters_in_log || endpoints_changed) records.emplace_back(voters_record(current_voters));
   }
-  return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
 // Adds a locally built batch to the history through the same path as fetched batches.
-Bytes Quorum::appended(Bytes batch) {
+Bytes Quorum::record_batch(Bytes batch) {
   const auto read = read_batches(batch);
   MOLDAU_ASSERT_MSG(read && read->batches.size() == 1, "the quorum wrote a batch that it cannot read");
-  const auto taken = history_.append(read->batches.front());
-  MOLDAU_ASSERT_MSG(taken.has_value(), "the quorum wrote a batch that is not contiguous with its log");
+  const auto recorded = history_.append(read->batches.front());
+  MOLDAU_ASSERT_MSG(recorded.has_value(), "the quorum wrote a batch that is not contiguous with its log");
   if (read->batches.front().is_control) voters_changed(0);
   return batch;
 }
 
-void Quorum::forget_unflushed() {
+void Quorum::discard_unflushed() {
   history_.truncate(flushed_end_);
   voters_changed(0);
 }
 
 Bytes Quorum::append(std::span<const Bytes> values, int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader && !values.empty());
-  return appended(write_data_batch(history_.end(), epoch(), wall_ms, values));
+  return record_batch(write_data_batch(history_.end(), epoch(), wall_ms, values));
 }
 
-std::optional<std::string> Quorum::obstacle_to_upgrade() const {
+std::optional<std::string> Quorum::upgrade_error() const {
   if (kraft_version() > 0) return std::nullopt;
   for (const Voter& voter : static_voters_)
     if (voter.id != node_id() && followers_.directory_of(voter.id).is_zero())
@@ -177,73 +177,75 @@ std::optional<std::string> Quorum::obstacle_to_upgrade() const {
 
 result<Bytes, std::string> Quorum::upgrade(int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader && kraft_version() == 0);
-  if (auto obstacle = obstacle_to_upgrade()) return fail(*std::move(obstacle));
-  std::vector<Voter> named = static_voters_;
-  for (Voter& voter : named) {
+  if (auto error = upgrade_error()) return fail(*std::move(error));
+  std::vector<Voter> initial_voters = static_voters_;
+  for (Voter& voter : initial_voters) {
     const bool is_self = voter.id == node_id();
     voter.directory_id = is_self ? elections_.self().directory_id : followers_.directory_of(voter.id);
     if (is_self) voter.endpoints = endpoints_;
   }
   protocol::KRaftVersionRecord version;
   version.kraft_version = 1;
-  const std::vector<ControlRecord> records{version, voters_record(named)};
-  return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  const std::vector<ControlRecord> records{version, voters_record(initial_voters)};
+  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
-std::optional<VoterRefusal> Quorum::obstacle_to_voter_change() const {
+std::optional<VoterChangeError> Quorum::voter_change_error() const {
   if (elections_.role() != Elections::Role::leader)
-    return VoterRefusal{protocol::ErrorCode::not_leader_or_follower, "This node is not the metadata quorum leader."};
+    return VoterChangeError{protocol::ErrorCode::not_leader_or_follower,
+                            "This node is not the metadata quorum leader."};
   if (kraft_version() == 0)
-    return VoterRefusal{protocol::ErrorCode::unsupported_version,
-                        "The voter set is fixed by controller.quorum.voters, because kraft.version is 0. " +
-                            obstacle_to_upgrade().value_or(
-                                "To change it, upgrade first: moldau cluster features --set kraft.version=1")};
+    return VoterChangeError{
+        protocol::ErrorCode::unsupported_version,
+        "The voter set is fixed by controller.quorum.voters, because kraft.version is 0. " +
+            upgrade_error().value_or("To change it, upgrade first: moldau cluster features --set kraft.version=1")};
   // Two concurrent changes could produce disjoint majorities (Raft dissertation, section 4.1). A new leader must also
   // commit a record in its own epoch first, since a previous leader may have left an uncommitted change on other nodes.
-  const bool is_settled = high_watermark_ > history_.quorum_since() || MOLDAU_MUTANT("two-voter-changes-at-once");
-  if (high_watermark_ < Offset(0) || !is_settled)
-    return VoterRefusal{protocol::ErrorCode::request_timed_out,
-                        "The previous voter change is not committed yet: try again."};
+  const bool is_committed =
+      high_watermark_ > history_.quorum_change_offset() || MOLDAU_MUTANT("two-voter-changes-at-once");
+  if (high_watermark_ < Offset(0) || !is_committed)
+    return VoterChangeError{protocol::ErrorCode::request_timed_out,
+                            "The previous voter change is not committed yet: try again."};
   return std::nullopt;
 }
 
-bool Quorum::hears_majority_of(const std::vector<Voter>& voters, int64_t now_ms) const {
-  constexpr int64_t longest_silence_ms = 3000;  // an idle follower fetches twice per second
-  return now_ms - longest_silence_ms <= followers_.majority_heard_ms(keys_of(voters), elections_.self(), now_ms);
+bool Quorum::is_majority_active(const std::vector<Voter>& voters, int64_t now_ms) const {
+  constexpr int64_t max_fetch_age_ms = 3000;  // an idle follower fetches twice per second
+  return now_ms - max_fetch_age_ms <= followers_.majority_contact_ms(keys_of(voters), elections_.self(), now_ms);
 }
 
 std::vector<int32_t> Quorum::missing_voters(int64_t leader_since_ms, int64_t now_ms) const {
-  constexpr int64_t max_silence_ms = 10'000;
-  const int64_t never_ms = MOLDAU_MUTANT("unheard-voter-not-missed") ? now_ms : leader_since_ms;
+  constexpr int64_t max_fetch_age_ms = 10'000;
+  const int64_t fallback_ms = MOLDAU_MUTANT("unheard-voter-not-missed") ? now_ms : leader_since_ms;
   std::vector<int32_t> missing;
   for (const ReplicaKey& voter : elections_.voters())
-    if (voter.id != node_id() && now_ms - followers_.heard_ms(voter).value_or(never_ms) > max_silence_ms)
+    if (voter.id != node_id() && now_ms - followers_.last_contact_ms(voter).value_or(fallback_ms) > max_fetch_age_ms)
       missing.push_back(voter.id);
   return missing;
 }
 
 Bytes Quorum::change_voters(const std::vector<Voter>& voters, int64_t wall_ms) {
-  MOLDAU_ASSERT(!obstacle_to_voter_change() && !voters.empty());
+  MOLDAU_ASSERT(!voter_change_error() && !voters.empty());
   const std::vector<ControlRecord> records{voters_record(voters)};
-  return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
+  return record_batch(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
-void Quorum::flushed(Offset end) {
+void Quorum::on_flush(Offset end) {
   MOLDAU_ASSERT(end <= history_.end());
   flushed_end_ = std::max(flushed_end_, end);
-  advance();
+  maybe_advance_high_watermark();
 }
 
-void Quorum::fetched(const ReplicaKey& replica, Offset offset, int64_t now_ms, int64_t wall_ms) {
-  followers_.fetched(replica, offset, flushed_end_, now_ms, wall_ms);
-  advance();
+void Quorum::on_fetch(const ReplicaKey& replica, Offset offset, int64_t now_ms, int64_t wall_ms) {
+  followers_.on_fetch(replica, offset, flushed_end_, now_ms, wall_ms);
+  maybe_advance_high_watermark();
 }
 
-void Quorum::advance() {
-  const std::vector<ReplicaKey>& voting = elections_.voters();
+void Quorum::maybe_advance_high_watermark() {
+  const std::vector<ReplicaKey>& voter_keys = elections_.voters();
   const Offset end = MOLDAU_MUTANT("metadata-committed-alone")
                          ? flushed_end_
-                         : followers_.majority_end(voting, elections_.self(), flushed_end_);
+                         : followers_.majority_end(voter_keys, elections_.self(), flushed_end_);
   // A record from an earlier epoch can still be overwritten even if a majority has it. It is safe only once a majority
   // also has a record from this epoch (Raft paper, section 5.4.2 and figure 8).
   if (end <= epoch_start_ && !MOLDAU_MUTANT("older-epoch-committed")) return;
@@ -255,36 +257,37 @@ void Quorum::advance() {
 
 DescribeQuorumResponse Quorum::describe(const DescribeQuorumRequest& request, int64_t wall_ms) {
   DescribeQuorumResponse response;
-  const bool is_ours = request.topics.size() == 1 && request.topics[0].topic_name == protocol::cluster_metadata_topic &&
-                       request.topics[0].partitions.size() == 1 && request.topics[0].partitions[0].partition_index == 0;
+  const bool is_metadata_partition =
+      request.topics.size() == 1 && request.topics[0].topic_name == protocol::cluster_metadata_topic &&
+      request.topics[0].partitions.size() == 1 && request.topics[0].partitions[0].partition_index == 0;
   const bool is_leader = elections_.role() == Elections::Role::leader;
   for (const auto& topic : request.topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.topic_name = topic.topic_name;
+    auto& topic_response = response.topics.emplace_back();
+    topic_response.topic_name = topic.topic_name;
     for (const auto& partition : topic.partitions) {
-      auto& one = answered.partitions.emplace_back();
-      one.partition_index = partition.partition_index;
-      if (!is_ours || !is_leader) {
-        one.error_code =
-            is_ours ? protocol::ErrorCode::not_leader_or_follower : protocol::ErrorCode::unknown_topic_or_partition;
-        one.error_message = std::string(protocol::error_message(one.error_code));
+      auto& entry = topic_response.partitions.emplace_back();
+      entry.partition_index = partition.partition_index;
+      if (!is_metadata_partition || !is_leader) {
+        entry.error_code = is_metadata_partition ? protocol::ErrorCode::not_leader_or_follower
+                                                 : protocol::ErrorCode::unknown_topic_or_partition;
+        entry.error_message = std::string(protocol::error_message(entry.error_code));
         continue;
       }
-      one.leader_id = node_id();
-      one.leader_epoch = epoch().value();
-      one.high_watermark = high_watermark_.value();
+      entry.leader_id = node_id();
+      entry.leader_epoch = epoch().value();
+      entry.high_watermark = high_watermark_.value();
       for (const Voter& voter : voters()) {
         Followers::State state = followers_.describe({voter.id, voter.directory_id});
         if (voter.id == node_id()) {
           state.log_end_offset = history_.end().value();
           state.last_fetch_timestamp = state.last_caught_up_timestamp = wall_ms;
         }
-        one.current_voters.push_back(std::move(state));
+        entry.current_voters.push_back(std::move(state));
       }
-      one.observers = followers_.describe_observers(elections_.voters(), wall_ms);
+      entry.observers = followers_.describe_observers(elections_.voters(), wall_ms);
     }
   }
-  if (!is_ours || !is_leader) return response;
+  if (!is_metadata_partition || !is_leader) return response;
   for (const Voter& voter : voters()) {
     auto& node = response.nodes.emplace_back();
     node.node_id = voter.id;
@@ -294,23 +297,23 @@ DescribeQuorumResponse Quorum::describe(const DescribeQuorumRequest& request, in
   return response;
 }
 
-Cleaning clean_metadata_log(std::vector<SnapshotFound> snapshots, int64_t log_size_bytes, Offset log_start,
-                            int64_t now_ms, int64_t retention_bytes, int64_t retention_ms) {
-  std::ranges::sort(snapshots, {}, &SnapshotFound::id);
+RetentionPlan plan_retention(std::vector<SnapshotInfo> snapshots, int64_t log_size_bytes, Offset log_start,
+                             int64_t now_ms, int64_t retention_bytes, int64_t retention_ms) {
+  std::ranges::sort(snapshots, {}, &SnapshotInfo::id);
   int64_t total_bytes = log_size_bytes;
-  for (const SnapshotFound& one : snapshots) total_bytes += one.size_bytes;
-  Cleaning cleaning;
+  for (const SnapshotInfo& entry : snapshots) total_bytes += entry.size_bytes;
+  RetentionPlan plan;
   for (size_t i = 0; i + 1 < snapshots.size(); ++i) {
-    const SnapshotFound& one = snapshots[i];
-    const bool is_too_much = retention_bytes >= 0 && total_bytes > retention_bytes;
+    const SnapshotInfo& entry = snapshots[i];
+    const bool is_over_size = retention_bytes >= 0 && total_bytes > retention_bytes;
     // The bootstrap snapshot (0-0) covers no log records, so its timestamp is not the age of any record.
-    const bool is_too_old = retention_ms >= 0 && now_ms - one.last_contained_timestamp_ms > retention_ms;
-    if (!is_too_much && !is_too_old) break;
-    cleaning.snapshots_to_delete.push_back(one.id);
-    total_bytes -= one.size_bytes;
-    if (snapshots[i + 1].id.end_offset > log_start) cleaning.new_log_start = snapshots[i + 1].id.end_offset;
+    const bool is_too_old = retention_ms >= 0 && now_ms - entry.last_contained_timestamp_ms > retention_ms;
+    if (!is_over_size && !is_too_old) break;
+    plan.snapshots_to_delete.push_back(entry.id);
+    total_bytes -= entry.size_bytes;
+    if (snapshots[i + 1].id.end_offset > log_start) plan.new_log_start = snapshots[i + 1].id.end_offset;
   }
-  return cleaning;
+  return plan;
 }
 
 }  // namespace moldau::raft

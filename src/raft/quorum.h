@@ -78,25 +78,25 @@ class Quorum {
   [[nodiscard]] Bytes append(std::span<const Bytes> values, int64_t wall_ms);
   // Returns an error with advice if kraft.version cannot be upgraded now, because a voter has not fetched and its
   // directory ID is unknown.
-  [[nodiscard]] std::optional<std::string> obstacle_to_upgrade() const;
+  [[nodiscard]] std::optional<std::string> upgrade_error() const;
   // Returns the batch that upgrades kraft.version from 0 to 1, after which the voter set is stored in the log
   // (KIP-853). Fails with the error from upgrade_error().
   [[nodiscard]] result<Bytes, std::string> upgrade(int64_t wall_ms);
   // Records that the local log is flushed up to `end`.
-  void flushed(Offset end);
+  void on_flush(Offset end);
   // Call when the last batch could not be written (disk full). The next batch reuses its offsets.
-  void forget_unflushed();
+  void discard_unflushed();
   // The reason the voter set cannot be changed now (KIP-853); null if it can.
-  [[nodiscard]] std::optional<VoterRefusal> obstacle_to_voter_change() const;
+  [[nodiscard]] std::optional<VoterChangeError> voter_change_error() const;
   // Whether a majority of `voters` has fetched recently, and so could commit a change.
-  [[nodiscard]] bool hears_majority_of(const std::vector<Voter>& voters, int64_t now_ms) const;
+  [[nodiscard]] bool is_majority_active(const std::vector<Voter>& voters, int64_t now_ms) const;
   // The voters that have not fetched for ten seconds during this leader's epoch.
   [[nodiscard]] std::vector<int32_t> missing_voters(int64_t leader_since_ms, int64_t now_ms) const;
   // Returns a batch with the new voter set, which takes effect as soon as it is appended (Raft dissertation, section
   // 4.1).
   [[nodiscard]] Bytes change_voters(const std::vector<Voter>& voters, int64_t wall_ms);
   // Records that a follower has flushed all records below `offset`.
-  void fetched(const ReplicaKey& replica, Offset offset, int64_t now_ms, int64_t wall_ms);
+  void on_fetch(const ReplicaKey& replica, Offset offset, int64_t now_ms, int64_t wall_ms);
   [[nodiscard]] const Followers& followers() const { return followers_; }
   // -1 until this leader has committed a record in its own epoch.
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
@@ -112,8 +112,8 @@ class Quorum {
         history_(history),
         elections_(std::move(options.elections), state, history.last_epoch()) {}
   [[nodiscard]] result<void, std::string> check_voters(const std::optional<QuorumState>& state) const;
-  void advance();
-  Bytes appended(Bytes batch);
+  void maybe_advance_high_watermark();
+  Bytes record_batch(Bytes batch);
 
   std::vector<VoterEndpoint> endpoints_;
   std::vector<Voter> static_voters_;
@@ -126,19 +126,19 @@ class Quorum {
   Offset high_watermark_{-1};
 };
 
-struct SnapshotFound {
+struct SnapshotInfo {
   SnapshotId id;
   int64_t size_bytes = 0;
   int64_t last_contained_timestamp_ms = 0;
 };
-struct Cleaning {
+struct RetentionPlan {
   std::vector<SnapshotId> snapshots_to_delete;
   std::optional<Offset> new_log_start;  // end offset of the oldest remaining snapshot
 };
 // Selects the snapshots to delete and the new log start offset, according to metadata.max.retention.bytes and
 // metadata.max.retention.ms. Always retains the latest snapshot.
-[[nodiscard]] Cleaning clean_metadata_log(std::vector<SnapshotFound> snapshots, int64_t log_size_bytes,
-                                          Offset log_start, int64_t now_ms, int64_t retention_bytes,
-                                          int64_t retention_ms);
+[[nodiscard]] RetentionPlan plan_retention(std::vector<SnapshotInfo> snapshots, int64_t log_size_bytes,
+                                           Offset log_start, int64_t now_ms, int64_t retention_bytes,
+                                           int64_t retention_ms);
 
 }  // namespace moldau::raft

@@ -58,15 +58,15 @@ TEST(Quorum, the_first_epoch_starts_with_the_same_records_as_in_kafka) {
   auto member = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first);
   ASSERT_TRUE(member) << member.error();
   const std::string log = vector_file(std::string("restarted/") + first_segment);
-  const auto kafkas = read_batches(as_bytes(log));
-  (void)member->lead(kafkas->batches[0].timestamp_ms);
-  EXPECT_EQ(to_hex(member->first_bytes), to_hex(as_bytes(log).first(kafkas->batches[0].size_bytes)));
+  const auto kafka_batches = read_batches(as_bytes(log));
+  (void)member->lead(kafka_batches->batches[0].timestamp_ms);
+  EXPECT_EQ(to_hex(member->first_bytes), to_hex(as_bytes(log).first(kafka_batches->batches[0].size_bytes)));
   EXPECT_EQ(
       write_quorum_state(member->quorum->elections().quorum_state(1)),
       R"({"leaderId":1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1})");
   EXPECT_EQ(member->end(), Offset(3));
   EXPECT_EQ(member->quorum->high_watermark(), Offset(-1));
-  member->quorum->flushed(Offset(3));
+  member->quorum->on_flush(Offset(3));
   EXPECT_EQ(member->quorum->high_watermark(), Offset(3));
 }
 
@@ -90,10 +90,10 @@ TEST(Quorum, a_restart_starts_the_next_epoch_without_repeating_the_voters) {
 TEST(Quorum, failed_batch_offsets_are_reused) {
   Member member = restarted();
   (void)member.lead();
-  member.quorum->flushed(member.end());
+  member.quorum->on_flush(member.end());
   const Offset end = member.end();
   (void)member.quorum->append(std::vector<Bytes>{to_bytes("a"), to_bytes("b")}, 10);
-  member.quorum->forget_unflushed();
+  member.quorum->discard_unflushed();
   const auto next = read_batches(member.quorum->append(std::vector<Bytes>{to_bytes("c")}, 11));
   EXPECT_EQ(next->batches[0].base_offset, end);
   EXPECT_EQ(member.end(), end + 1);
@@ -119,7 +119,7 @@ TEST(Quorum, the_log_continues_after_a_snapshot) {
 }
 
 QuorumOptions with_static_voters(std::vector<int32_t> ids) {
-  QuorumOptions options = options_for(one, 1);
+  QuorumOptions options = options_for(directory_one, 1);
   for (const int32_t id : ids) options.static_voters.push_back({id, {}, {}});
   return options;
 }
@@ -127,10 +127,10 @@ QuorumOptions with_static_voters(std::vector<int32_t> ids) {
 TEST(Quorum, rejects_directory_with_different_voters) {
   Snapshot first;
   first.kraft_version = 1;
-  first.voters = {{{2, id(one), {}}}};
-  EXPECT_FALSE(open(options_for(one, 1), std::nullopt, &first));
-  first.voters = {{{1, id(two), {}}}};
-  EXPECT_FALSE(open(options_for(one, 1), std::nullopt, &first));
+  first.voters = {{{2, id(directory_one), {}}}};
+  EXPECT_FALSE(open(options_for(directory_one, 1), std::nullopt, &first));
+  first.voters = {{{1, id(directory_two), {}}}};
+  EXPECT_FALSE(open(options_for(directory_one, 1), std::nullopt, &first));
 
   QuorumState state;
   state.data_version = 0;
@@ -142,7 +142,7 @@ TEST(Quorum, rejects_directory_with_different_voters) {
 }
 
 TEST(Quorum, static_voters_use_version_0_of_quorum_state) {
-  EXPECT_FALSE(open(options_for(one, 1), std::nullopt, nullptr)) << "no voters are configured";
+  EXPECT_FALSE(open(options_for(directory_one, 1), std::nullopt, nullptr)) << "no voters are configured";
   auto member = open(with_static_voters({1}), std::nullopt, nullptr);
   ASSERT_TRUE(member) << member.error();
   EXPECT_EQ(member->lead().control.size(), 1U);
@@ -158,23 +158,23 @@ TEST(Quorum, commit_requires_majority_to_have_record_from_current_epoch) {
   const auto elect = [&](int64_t now_ms) {
     quorum.elections().tick(now_ms);
     while (quorum.elections().ballot())
-      quorum.elections().answered(*quorum.elections().ballot(), 2, {.is_granted = true}, now_ms);
+      quorum.elections().on_vote_response(*quorum.elections().ballot(), 2, {.is_granted = true}, now_ms);
     return quorum.begin_epoch(now_ms);
   };
   (void)elect(0);
-  quorum.flushed(member->end());
+  quorum.on_flush(member->end());
   (void)quorum.append(std::vector<Bytes>{to_bytes("a")}, 1);
-  quorum.flushed(member->end());
-  quorum.fetched({3, {}}, Offset(1), 1, 1);
+  quorum.on_flush(member->end());
+  quorum.on_fetch({3, {}}, Offset(1), 1, 1);
   EXPECT_EQ(quorum.high_watermark(), Offset(1));
   quorum.elections().resign(2);
 
   (void)elect(10'000);
-  quorum.flushed(member->end());
-  quorum.fetched({3, {}}, Offset(2), 1, 1);
+  quorum.on_flush(member->end());
+  quorum.on_fetch({3, {}}, Offset(2), 1, 1);
   EXPECT_EQ(quorum.high_watermark(), Offset(-1))
       << "a record from an older epoch is not committed by replication alone";
-  quorum.fetched({3, {}}, Offset(3), 1, 1);
+  quorum.on_fetch({3, {}}, Offset(3), 1, 1);
   EXPECT_EQ(quorum.high_watermark(), Offset(3));
 }
 
@@ -183,29 +183,29 @@ TEST(Quorum, voter_changes_apply_immediately_and_one_at_a_time) {
   auto member = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first);
   ASSERT_TRUE(member) << member.error();
   Quorum& quorum = *member->quorum;
-  EXPECT_EQ(quorum.obstacle_to_voter_change()->error, protocol::ErrorCode::not_leader_or_follower);
+  EXPECT_EQ(quorum.voter_change_error()->error, protocol::ErrorCode::not_leader_or_follower);
   (void)member->lead();
-  EXPECT_EQ(quorum.obstacle_to_voter_change()->error, protocol::ErrorCode::request_timed_out) << "nothing is committed";
-  quorum.flushed(member->end());
-  ASSERT_FALSE(quorum.obstacle_to_voter_change());
+  EXPECT_EQ(quorum.voter_change_error()->error, protocol::ErrorCode::request_timed_out) << "nothing is committed";
+  quorum.on_flush(member->end());
+  ASSERT_FALSE(quorum.voter_change_error());
 
-  const Voter second{2, id(two), {{"CONTROLLER", "b", 1}}};
+  const Voter second{2, id(directory_two), {{"CONTROLLER", "b", 1}}};
   const Offset before = quorum.high_watermark();
   (void)quorum.change_voters(*add_voter(quorum.voters(), second), 2);
-  quorum.flushed(member->end());
+  quorum.on_flush(member->end());
   EXPECT_EQ(quorum.elections().voters().size(), 2U);
   EXPECT_EQ(quorum.high_watermark(), before) << "the new voter must also replicate it";
-  EXPECT_EQ(quorum.obstacle_to_voter_change()->error, protocol::ErrorCode::request_timed_out);
-  quorum.fetched({2, id(one)}, member->end(), 3, 3);
+  EXPECT_EQ(quorum.voter_change_error()->error, protocol::ErrorCode::request_timed_out);
+  quorum.on_fetch({2, id(directory_one)}, member->end(), 3, 3);
   EXPECT_EQ(quorum.high_watermark(), before) << "a different directory ID";
-  quorum.fetched({2, id(two)}, member->end(), 3, 3);
+  quorum.on_fetch({2, id(directory_two)}, member->end(), 3, 3);
   EXPECT_EQ(quorum.high_watermark(), member->end());
-  EXPECT_FALSE(quorum.obstacle_to_voter_change());
+  EXPECT_FALSE(quorum.voter_change_error());
 
   // If the batch cannot be written, the voter change is reverted.
-  (void)quorum.change_voters(*remove_voter(quorum.voters(), {2, id(two)}), 4);
+  (void)quorum.change_voters(*remove_voter(quorum.voters(), {2, id(directory_two)}), 4);
   EXPECT_EQ(quorum.elections().voters().size(), 1U);
-  quorum.forget_unflushed();
+  quorum.discard_unflushed();
   EXPECT_EQ(quorum.elections().voters().size(), 2U);
 }
 
@@ -216,15 +216,15 @@ TEST(Quorum, snapshots_are_due_by_size_or_age_and_have_the_epoch_of_their_last_r
   (void)member->lead(0);
   Quorum& quorum = *member->quorum;
   LogHistory& history = *member->history;
-  const auto wants_snapshot = [&](int64_t now_ms) { return history.wants_snapshot(quorum.high_watermark(), now_ms); };
-  EXPECT_FALSE(wants_snapshot(5000)) << "no record is committed";
-  quorum.flushed(member->end());
-  EXPECT_FALSE(wants_snapshot(999));
-  EXPECT_TRUE(wants_snapshot(1000));
+  const auto is_snapshot_due = [&](int64_t now_ms) { return history.is_snapshot_due(quorum.high_watermark(), now_ms); };
+  EXPECT_FALSE(is_snapshot_due(5000)) << "no record is committed";
+  quorum.on_flush(member->end());
+  EXPECT_FALSE(is_snapshot_due(999));
+  EXPECT_TRUE(is_snapshot_due(1000));
   const std::vector<Bytes> big{Bytes(5000)};
   (void)quorum.append(big, 1);
-  quorum.flushed(member->end());
-  EXPECT_TRUE(wants_snapshot(1));
+  quorum.on_flush(member->end());
+  EXPECT_TRUE(is_snapshot_due(1));
   const SnapshotId snapshot = history.snapshot_id(Offset(4));
   EXPECT_EQ(snapshot, (SnapshotId{Offset(4), LeaderEpoch(1)}));
   const auto read = read_snapshot(history.snapshot_bytes(snapshot, big, 1, 2));
@@ -232,7 +232,7 @@ TEST(Quorum, snapshots_are_due_by_size_or_age_and_have_the_epoch_of_their_last_r
   EXPECT_EQ(read->records, big);
   EXPECT_EQ(read->voters, first.voters);
   history.snapshot_written(snapshot, 2);
-  EXPECT_FALSE(wants_snapshot(5000)) << "no new records since the last snapshot";
+  EXPECT_FALSE(is_snapshot_due(5000)) << "no new records since the last snapshot";
 }
 
 TEST(Quorum, only_leader_serves_describe_quorum) {
@@ -242,7 +242,7 @@ TEST(Quorum, only_leader_serves_describe_quorum) {
   EXPECT_EQ(member.quorum->describe(request, 1).topics.at(0).partitions.at(0).error_code,
             protocol::ErrorCode::not_leader_or_follower);
   (void)member.lead();
-  member.quorum->flushed(member.end());
+  member.quorum->on_flush(member.end());
   const auto response = member.quorum->describe(request, 77);
   const auto& partition = response.topics.at(0).partitions.at(0);
   EXPECT_EQ(partition.leader_epoch, 5);
@@ -255,18 +255,18 @@ TEST(Quorum, only_leader_serves_describe_quorum) {
 }
 
 TEST(RetentionPlan, retains_latest_snapshot_and_advances_log_start_to_oldest_retained) {
-  const SnapshotFound first{{}, 200, 0};
-  const SnapshotFound second{{Offset(100), LeaderEpoch(1)}, 1000, 1000};
-  const SnapshotFound third{{Offset(200), LeaderEpoch(1)}, 1000, 2000};
-  Cleaning cleaning = clean_metadata_log({third, first, second}, 5000, Offset(0), 2500, 1'000'000, 1000);
-  EXPECT_EQ(cleaning.snapshots_to_delete, (std::vector<SnapshotId>{first.id, second.id}));
-  EXPECT_EQ(cleaning.new_log_start, Offset(200));
-  cleaning = clean_metadata_log({third, first, second}, 5000, Offset(0), 2500, 7100, -1);
-  EXPECT_EQ(cleaning.snapshots_to_delete, std::vector<SnapshotId>{first.id});
-  EXPECT_EQ(cleaning.new_log_start, Offset(100));
-  cleaning = clean_metadata_log({third}, 5000, Offset(200), 1'000'000, 0, 0);
-  EXPECT_TRUE(cleaning.snapshots_to_delete.empty());
-  EXPECT_FALSE(cleaning.new_log_start);
+  const SnapshotInfo first{{}, 200, 0};
+  const SnapshotInfo second{{Offset(100), LeaderEpoch(1)}, 1000, 1000};
+  const SnapshotInfo third{{Offset(200), LeaderEpoch(1)}, 1000, 2000};
+  RetentionPlan plan = plan_retention({third, first, second}, 5000, Offset(0), 2500, 1'000'000, 1000);
+  EXPECT_EQ(plan.snapshots_to_delete, (std::vector<SnapshotId>{first.id, second.id}));
+  EXPECT_EQ(plan.new_log_start, Offset(200));
+  plan = plan_retention({third, first, second}, 5000, Offset(0), 2500, 7100, -1);
+  EXPECT_EQ(plan.snapshots_to_delete, std::vector<SnapshotId>{first.id});
+  EXPECT_EQ(plan.new_log_start, Offset(100));
+  plan = plan_retention({third}, 5000, Offset(200), 1'000'000, 0, 0);
+  EXPECT_TRUE(plan.snapshots_to_delete.empty());
+  EXPECT_FALSE(plan.new_log_start);
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ constexpr std::string_view suffix = ".checkpoint";
 constexpr size_t offset_digits = 20;
 constexpr size_t epoch_digits = 10;
 // Kafka reads snapshots through an 8 MiB buffer, which must hold a whole batch.
-constexpr size_t most_batch_bytes = 1024 * 1024;
+constexpr size_t max_snapshot_batch_bytes = 1024 * 1024;
 
 template <class Number>
 std::optional<Number> parse_digits(std::string_view digits) {
@@ -58,8 +58,8 @@ Bytes write_snapshot(const Snapshot& snapshot, SnapshotId id, int64_t now_ms) {
   const std::span<const Bytes> records = snapshot.records;
   for (size_t begin = 0; begin < records.size();) {
     size_t end = begin;
-    for (size_t size = 0; end < records.size() && (end == begin || size + records[end].size() < most_batch_bytes);
-         ++end)
+    for (size_t size = 0;
+         end < records.size() && (end == begin || size + records[end].size() < max_snapshot_batch_bytes); ++end)
       size += records[end].size() + 16;
     const Bytes batch = write_data_batch(next, id.epoch, now_ms, records.subspan(begin, end - begin));
     bytes.insert(bytes.end(), batch.begin(), batch.end());
@@ -74,7 +74,7 @@ Bytes write_snapshot(const Snapshot& snapshot, SnapshotId id, int64_t now_ms) {
 }
 
 result<Snapshot, std::string> read_snapshot(ByteView bytes) {
-  MOLDAU_TRY(BatchesRead read, read_batches(bytes));
+  MOLDAU_TRY(ParsedBatches read, read_batches(bytes));
   if (read.valid_bytes != bytes.size())
     return fail(fmt::format("the snapshot is truncated at position {} of {}", read.valid_bytes, bytes.size()));
   Snapshot snapshot;

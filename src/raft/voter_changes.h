@@ -10,15 +10,15 @@
 
 namespace moldau::raft {
 
-struct VoterRefusal {
+struct VoterChangeError {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   std::string message;  // includes advice for the operator
 };
-using ChangedVoters = result<std::vector<Voter>, VoterRefusal>;
+using VoterChangeResult = result<std::vector<Voter>, VoterChangeError>;
 
-[[nodiscard]] ChangedVoters add_voter(std::vector<Voter> voters, const Voter& added);
-[[nodiscard]] ChangedVoters remove_voter(std::vector<Voter> voters, const ReplicaKey& removed);
+[[nodiscard]] VoterChangeResult add_voter(std::vector<Voter> voters, const Voter& added);
+[[nodiscard]] VoterChangeResult remove_voter(std::vector<Voter> voters, const ReplicaKey& removed);
 // Updates a voter's endpoints.
-[[nodiscard]] ChangedVoters update_voter(std::vector<Voter> voters, const Voter& updated);
+[[nodiscard]] VoterChangeResult update_voter(std::vector<Voter> voters, const Voter& updated);
 
 }  // namespace moldau::raft

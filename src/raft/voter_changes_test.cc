@@ -17,7 +17,7 @@ TEST(VoterChanges, voter_key_includes_directory_id) {
   const std::vector<Voter> two{voter(1), voter(2)};
   EXPECT_EQ(*add_voter(two, voter(3)), (std::vector<Voter>{voter(1), voter(2), voter(3)}));
   EXPECT_EQ(add_voter(two, voter(2)).error().error, ErrorCode::duplicate_voter);
-  const ChangedVoters replaced = add_voter(two, voter(2, 22));
+  const VoterChangeResult replaced = add_voter(two, voter(2, 22));
   EXPECT_EQ(replaced.error().error, ErrorCode::duplicate_voter);
   EXPECT_THAT(replaced.error().message, HasSubstr("remove this voter first"));
 

@@ -20,26 +20,26 @@ std::string write_voter_seal(const VoterSeal& seal) {
 }
 
 std::optional<VoterSeal> read_voter_seal(std::string_view file) {
-  Words words(without_checksum(file).value_or(""));
-  const auto number_after = [&words](std::string_view name) {
-    words.expect(name);
-    return words.number();
+  TokenReader tokens(without_checksum(file).value_or(""));
+  const auto number_after = [&tokens](std::string_view name) {
+    tokens.expect(name);
+    return tokens.number();
   };
   if (number_after("version") != 0) return std::nullopt;
   VoterSeal seal{number_after("created.ns"), Offset(number_after("flushed")), Offset(number_after("committed")), {}};
-  if (words.has_more())
-    if (auto state = read_quorum_state(words.word())) seal.state = std::move(*state);
-  if (words.failed()) return std::nullopt;
+  if (tokens.has_more())
+    if (auto state = read_quorum_state(tokens.token())) seal.state = std::move(*state);
+  if (tokens.failed()) return std::nullopt;
   return seal;
 }
 
 std::optional<QuorumState> newer_state(const std::optional<QuorumState>& sealed,
-                                       const std::optional<QuorumState>& in_file) {
-  if (!sealed || MOLDAU_MUTANT("quorum-state-believed")) return in_file;
-  if (!in_file) return sealed;
-  if (in_file->leader_epoch != sealed->leader_epoch)
-    return in_file->leader_epoch > sealed->leader_epoch ? in_file : sealed;
-  return sealed->leader_id >= 0 || sealed->voted_id >= 0 ? sealed : in_file;
+                                       const std::optional<QuorumState>& file_state) {
+  if (!sealed || MOLDAU_MUTANT("quorum-state-believed")) return file_state;
+  if (!file_state) return sealed;
+  if (file_state->leader_epoch != sealed->leader_epoch)
+    return file_state->leader_epoch > sealed->leader_epoch ? file_state : sealed;
+  return sealed->leader_id >= 0 || sealed->voted_id >= 0 ? sealed : file_state;
 }
 
 }  // namespace moldau::raft

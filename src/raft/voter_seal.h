@@ -31,6 +31,6 @@ struct VoterSeal {
 // Selects the state to resume from. The seal is written first, so quorum-state can be newer only if Apache Kafka has
 // run on the directory.
 [[nodiscard]] std::optional<QuorumState> newer_state(const std::optional<QuorumState>& sealed,
-                                                     const std::optional<QuorumState>& in_file);
+                                                     const std::optional<QuorumState>& file_state);
 
 }  // namespace moldau::raft

@@ -13,8 +13,8 @@
 namespace moldau::raft {
 
 // The range of kraft.version that this release supports.
-inline constexpr int16_t lowest_kraft_version = 0;
-inline constexpr int16_t highest_kraft_version = 1;
+inline constexpr int16_t min_kraft_version = 0;
+inline constexpr int16_t max_kraft_version = 1;
 
 struct VoterEndpoint {
   std::string name;  // controller listener name

@@ -21,50 +21,51 @@ const std::vector<Subscriber*>& subscribers_of(const ReplicaShard& shard) { retu
 void set_replication(const ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   const int32_t broker = shard.replicas.config.node_id.value();
   partition.set_min_insync_replicas(config.min_insync_replicas);
-  partition.set_throttled(names_replica(config.leader_replication_throttled_replicas, partition.index(), broker),
-                          names_replica(config.follower_replication_throttled_replicas, partition.index(), broker));
+  partition.set_throttled(
+      is_throttled_replica(config.leader_replication_throttled_replicas, partition.index(), broker),
+      is_throttled_replica(config.follower_replication_throttled_replicas, partition.index(), broker));
 }
 
 // Returns whether moldau.durable.acks has changed.
 bool set_durability(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   if (config.flush_ms != INT64_MAX) shard.uses_flush_ms = true;
-  if (partition.has_commits() == config.durable_acks) return false;
-  partition.set_commits(config.durable_acks ? &shard.commits_of(partition.log()) : nullptr);
+  if (partition.has_group_commit() == config.durable_acks) return false;
+  partition.set_group_commit(config.durable_acks ? &shard.group_commit_for(partition.log()) : nullptr);
   return true;
 }
 
-task<void> take_state(ReplicaShard& shard, Partition& partition, const metadata::Partition& described) {
-  co_await partition.end_earlier_terms(described);
-  const bool led = partition.is_leader();
-  const Partition::Change change = partition.take_state(described);
-  if (led && (change != Partition::Change::none || partition.log().is_offline()))
+task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, const metadata::Partition& registration) {
+  co_await partition.fence_earlier_epochs(registration);
+  const bool was_leader = partition.is_leader();
+  const Partition::RoleChange change = partition.apply_state(registration);
+  if (was_leader && (change != Partition::RoleChange::none || partition.log().is_offline()))
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, partition);
   if (partition.log().is_offline()) co_return;
-  if (change == Partition::Change::became_leader)
+  if (change == Partition::RoleChange::became_leader)
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_leader(shard, partition);
-  if (change == Partition::Change::became_follower)
+  if (change == Partition::RoleChange::became_follower)
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_follower(shard, partition);
 }
 
-task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, const metadata::Partition& described,
+task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, const metadata::Partition& registration,
                           const metadata::TopicConfig& config, bool is_new) {
-  const PartitionKey key{topic.id, described.index};
+  const PartitionKey key{topic.id, registration.index};
   auto opened_log = co_await shard.replicas.directories->open_log(
       shard, {.topic = topic.name,
               .topic_id = topic.id,
-              .partition = described.index,
-              .directory = described.directory_of(shard.replicas.config.node_id.value()),
+              .partition = registration.index,
+              .directory = registration.directory_of(shard.replicas.config.node_id.value()),
               .is_new = is_new,
-              .has_leader =
-                  described.leader != metadata::no_leader && described.leader != shard.replicas.config.node_id.value(),
-              .leader_epoch = LeaderEpoch(described.leader_epoch),
+              .has_leader = registration.leader != metadata::no_leader &&
+                            registration.leader != shard.replicas.config.node_id.value(),
+              .leader_epoch = LeaderEpoch(registration.leader_epoch),
               .config = log_config(config)});
   if (!opened_log) {
     const storage::Error& error = opened_log.error();
-    const bool is_worth_a_try = error.may_pass();
-    log_error("{}-{} is offline{}: cannot open its log: {}", topic.name, described.index,
-              is_worth_a_try ? " and will be retried" : "", error.message);
-    shard.unopened[key] = is_worth_a_try;
+    const bool is_retriable = error.is_transient();
+    log_error("{}-{} is offline{}: cannot open its log: {}", topic.name, registration.index,
+              is_retriable ? " and will be retried" : "", error.message);
+    shard.unopened[key] = is_retriable;
     co_return;  // clients get KAFKA_STORAGE_ERROR for this partition
   }
   shard.unopened.erase(key);
@@ -77,14 +78,14 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
     if (const auto flushed = co_await shared->flush(); !flushed) log_error("{}", flushed.error().message);
   }
   auto partition = std::make_shared<Partition>(
-      Partition::Identity{.topic = topic.name, .topic_id = topic.id, .index = described.index}, std::move(shared),
-      shard.partition_metrics(topic.name, described.index), shard.leadership);
+      Partition::Identity{.topic = topic.name, .topic_id = topic.id, .index = registration.index}, std::move(shared),
+      shard.partition_metrics(topic.name, registration.index), shard.leadership);
   Partition& opened = *partition;
   set_replication(shard, opened, config);
   set_durability(shard, opened, config);
   shard.partitions.emplace(key, std::move(partition));
-  for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->opened(shard, opened, described);
-  co_await take_state(shard, opened, described);
+  for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->opened(shard, opened, registration);
+  co_await apply_partition_state(shard, opened, registration);
 }
 
 // Returns the log without deleting its files, or null if this shard has no such partition.
@@ -108,28 +109,28 @@ task<void> drop_partitions(ReplicaShard& shard, const std::vector<PartitionKey>&
   if (!logs.empty()) co_await shard.replicas.directories->delete_logs(shard, std::move(logs));
 }
 
-struct ToOpen {
+struct PendingOpen {
   const metadata::Topic* topic;
-  const metadata::Partition* described;
+  const metadata::Partition* registration;
   std::shared_ptr<const metadata::TopicConfig> config;
   bool is_new;
 };
 
-task<void> open_next(ReplicaShard& shard, const std::vector<ToOpen>& wanted, size_t& next) {
-  while (next < wanted.size()) {
-    const ToOpen& one = wanted[next++];
-    co_await open_partition(shard, *one.topic, *one.described, *one.config, one.is_new);
+task<void> open_next(ReplicaShard& shard, const std::vector<PendingOpen>& pending, size_t& next) {
+  while (next < pending.size()) {
+    const PendingOpen& entry = pending[next++];
+    co_await open_partition(shard, *entry.topic, *entry.registration, *entry.config, entry.is_new);
   }
 }
 
 // Creates new logs one at a time, because each goes to the directory with the fewest partitions. Opens existing logs in
 // parallel, because a disk serves several reads nearly as fast as one.
-task<void> open_partitions(ReplicaShard& shard, const std::vector<ToOpen>& wanted) {
-  constexpr int opened_at_once = 8;
-  const bool makes_new = std::ranges::any_of(wanted, &ToOpen::is_new);
+task<void> open_partitions(ReplicaShard& shard, const std::vector<PendingOpen>& pending) {
+  constexpr int max_concurrent_opens = 8;
+  const bool has_new_logs = std::ranges::any_of(pending, &PendingOpen::is_new);
   size_t next = 0;
   runtime::Scope openers;
-  for (int i = 0; i < (makes_new ? 1 : opened_at_once); ++i) openers.spawn(open_next(shard, wanted, next));
+  for (int i = 0; i < (has_new_logs ? 1 : max_concurrent_opens); ++i) openers.spawn(open_next(shard, pending, next));
   co_await openers.join();
 }
 
@@ -143,32 +144,32 @@ std::vector<std::reference_wrapper<const metadata::Partition>> changed_partition
 }
 
 task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const MetadataChanges& changes,
-                        bool at_start) {
+                        bool at_startup) {
   std::vector<PartitionKey> removed;
-  std::vector<ToOpen> wanted;
+  std::vector<PendingOpen> pending;
   for (const auto& [id, change] : changes.topics) {
     const metadata::Topic* topic = image.find_topic(id);
     if (topic == nullptr) continue;
     std::shared_ptr<const metadata::TopicConfig> config;
-    for (const metadata::Partition& described : changed_partitions(*topic, change)) {
-      if (&shard.replicas.home_of(id, described.index) != &shard) continue;
-      if (!described.has_replica(shard.replicas.config.node_id.value())) {
-        removed.push_back({id, described.index});
+    for (const metadata::Partition& registration : changed_partitions(*topic, change)) {
+      if (&shard.replicas.shard_of(id, registration.index) != &shard) continue;
+      if (!registration.has_replica(shard.replicas.config.node_id.value())) {
+        removed.push_back({id, registration.index});
         continue;
       }
-      if (Partition* partition = shard.find(id, described.index)) {
-        co_await take_state(shard, *partition, described);
+      if (Partition* partition = shard.find(id, registration.index)) {
+        co_await apply_partition_state(shard, *partition, registration);
         continue;
       }
       if (!config) config = std::make_shared<metadata::TopicConfig>(topic_config(shard, image, topic->name));
       // An existing partition may have its log in a directory that is now offline, so do not create a second log.
-      const bool is_new = !at_start && !shard.unopened.contains({id, described.index});
-      wanted.push_back({topic, &described, config, is_new});
+      const bool is_new = !at_startup && !shard.unopened.contains({id, registration.index});
+      pending.push_back({topic, &registration, config, is_new});
     }
   }
   // Role changes come before the potentially slow disk I/O, because clients and other brokers are waiting for them.
   co_await drop_partitions(shard, removed);
-  if (!wanted.empty()) co_await open_partitions(shard, wanted);
+  if (!pending.empty()) co_await open_partitions(shard, pending);
 }
 
 task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
@@ -196,8 +197,8 @@ task<void> apply_changed_configs(ReplicaShard& shard, const MetadataImage& image
     const metadata::Topic* topic = image.find_topic(resource.name);
     if (topic == nullptr) continue;
     const metadata::TopicConfig config = topic_config(shard, image, topic->name);
-    for (const metadata::Partition& described : topic->partitions)
-      if (Partition* partition = shard.find(topic->id, described.index))
+    for (const metadata::Partition& registration : topic->partitions)
+      if (Partition* partition = shard.find(topic->id, registration.index))
         co_await apply_config(shard, *partition, config);
   }
 }
@@ -213,14 +214,14 @@ task<void> drop_topics(ReplicaShard& shard, const std::vector<metadata::TopicPtr
 }
 
 task<void> drop_deleted(ReplicaShard& shard, const MetadataChanges& changes) {
-  const auto turn = co_await shard.opening.lock();
+  const auto lock = co_await shard.open_mutex.lock();
   co_await drop_topics(shard, changes.deleted_topics);
 }
 
-task<void> apply_on(ReplicaShard& shard, const metadata::PublishedMetadata& published) {
+task<void> apply_on_shard(ReplicaShard& shard, const metadata::PublishedMetadata& published) {
   const MetadataChanges& changes = published.changes;
   const MetadataImage& image = *published.image;
-  const bool is_first = !std::exchange(shard.has_applied, true);
+  const bool is_first = !std::exchange(shard.has_applied_image, true);
   const bool broker_settings_changed = is_first || std::ranges::any_of(changes.configs, [](const auto& resource) {
                                          return resource.type == metadata::ResourceType::broker;
                                        });
@@ -231,7 +232,7 @@ task<void> apply_on(ReplicaShard& shard, const metadata::PublishedMetadata& publ
   if ((changes.acls || is_first) && &shard == &shard.replicas.first_shard())
     for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->acls_changed(image);
   {
-    const auto turn = co_await shard.opening.lock();
+    const auto lock = co_await shard.open_mutex.lock();
     co_await apply_topics(shard, image, changes, is_first);
   }
   if (broker_settings_changed && !is_first)
@@ -248,22 +249,22 @@ task<void> apply_on(ReplicaShard& shard, const metadata::PublishedMetadata& publ
 
 task<void> retry_unopened(ReplicaShard& shard) {
   if (shard.unopened.empty()) co_return;
-  const auto turn = co_await shard.opening.lock();
+  const auto lock = co_await shard.open_mutex.lock();
   std::vector<PartitionKey> keys;
   for (const auto& [key, is_disk_full] : shard.unopened)
     if (is_disk_full) keys.push_back(key);
   for (const PartitionKey& key : keys) {
     const metadata::MetadataImagePtr image = shard.image;
     const metadata::Topic* topic = image->find_topic(key.topic_id);
-    const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(key.partition);
-    if (described == nullptr) continue;
-    co_await open_partition(shard, *topic, *described, topic_config(shard, *image, topic->name), false);
+    const metadata::Partition* registration = topic == nullptr ? nullptr : topic->find(key.partition);
+    if (registration == nullptr) continue;
+    co_await open_partition(shard, *topic, *registration, topic_config(shard, *image, topic->name), false);
     if (shard.find(key.topic_id, key.partition) != nullptr)
       log_info("{}-{} is online: disk space is available for its log again", topic->name, key.partition);
   }
 }
 
-task<void> show_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published) {
+task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published) {
   co_await replicas.shards.on_all([&published](ReplicaShard& shard) {
     if (shard.image != nullptr) shard.image = published->image;
   });
@@ -275,7 +276,7 @@ task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::Pu
   if (!published->changes.deleted_topics.empty())
     co_await replicas.shards.on_all(
         [&published](ReplicaShard& shard) { return drop_deleted(shard, published->changes); });
-  co_await replicas.shards.on_all([&published](ReplicaShard& shard) { return apply_on(shard, *published); });
+  co_await replicas.shards.on_all([&published](ReplicaShard& shard) { return apply_on_shard(shard, *published); });
   replicas.applied_offset = published->image->offset.value();
 }
 

@@ -11,7 +11,7 @@
 namespace moldau::replicas {
 
 // Makes the image visible to clients on every shard before it is applied. Does nothing for the first image.
-runtime::task<void> show_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
+runtime::task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
 // Returns once every shard has applied the image. Calls must not overlap.
 runtime::task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);

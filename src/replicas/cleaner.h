@@ -31,27 +31,27 @@ class Cleaner final : public Subscriber {
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
 
-  [[nodiscard]] ShardCleaner& of(const ReplicaShard& shard) { return parts_.of(shard.shard); }
+  [[nodiscard]] ShardCleaner& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
   // On shard 0.
   [[nodiscard]] runtime::task<void> write_checkpoints();
 
  private:
-  runtime::task<void> work(int64_t index);
-  runtime::task<bool> clean_filthiest();
-  void take_settings(const metadata::MetadataImage& image);
+  runtime::task<void> run_worker(int64_t index);
+  runtime::task<bool> clean_dirtiest();
+  void apply_settings(const metadata::MetadataImage& image);
   void start_missing_workers();
 
   Replicas& replicas_;
   IoThrottle throttle_;
-  runtime::PerShard<ShardCleaner> parts_;
+  runtime::PerShard<ShardCleaner> per_shard_;
   CleanerSettings settings_;
   int64_t running_workers_ = 0;
   bool started_ = false;
   bool stopping_ = false;
   runtime::Signal wake_;
-  runtime::Mutex choosing_;
+  runtime::Mutex selection_mutex_;
   runtime::Scope workers_;
-  int64_t last_survey_ms_ = 0;
+  int64_t last_scan_ms_ = 0;
   double max_dirty_ratio_ = 0;
   int64_t max_delay_ms_ = 0;
 };

@@ -15,23 +15,25 @@ uint32_t CleanerSettings::block_bytes() const {
   return static_cast<uint32_t>(std::clamp(io_buffer_bytes / static_cast<uint64_t>(workers) / 2, min_bytes, max_bytes));
 }
 
-uint64_t CleanerSettings::turn_bytes() const {
+uint64_t CleanerSettings::throttle_interval_bytes() const {
   constexpr double max_bytes = 4U << 20;
-  constexpr double turns_per_second = 4;
+  constexpr double checks_per_second = 4;
   const double rate = io_max_bytes_per_second;
-  return static_cast<uint64_t>(rate > 0 ? std::min(rate / turns_per_second, max_bytes) : max_bytes);
+  return static_cast<uint64_t>(rate > 0 ? std::min(rate / checks_per_second, max_bytes) : max_bytes);
 }
 
-CleanerSettings cleaner_settings(const metadata::EffectiveConfig& keys) {
-  const auto real = [&keys](std::string_view key) { return std::get<double>(metadata::node_value(keys, key)); };
+CleanerSettings cleaner_settings(const metadata::EffectiveConfig& config) {
+  const auto get_double = [&config](std::string_view key) {
+    return std::get<double>(metadata::node_value(config, key));
+  };
   CleanerSettings settings;
-  settings.workers = std::max<int64_t>(metadata::node_integer(keys, "log.cleaner.threads"), 1);
+  settings.workers = std::max<int64_t>(metadata::node_integer(config, "log.cleaner.threads"), 1);
   settings.dedupe_buffer_bytes =
-      static_cast<uint64_t>(std::max<int64_t>(metadata::node_integer(keys, "log.cleaner.dedupe.buffer.size"), 0));
-  settings.load_factor = real("log.cleaner.io.buffer.load.factor");
-  settings.io_buffer_bytes = static_cast<uint64_t>(metadata::node_integer(keys, "log.cleaner.io.buffer.size"));
-  settings.io_max_bytes_per_second = real("log.cleaner.io.max.bytes.per.second");
-  settings.backoff_ms = metadata::node_integer(keys, "log.cleaner.backoff.ms");
+      static_cast<uint64_t>(std::max<int64_t>(metadata::node_integer(config, "log.cleaner.dedupe.buffer.size"), 0));
+  settings.load_factor = get_double("log.cleaner.io.buffer.load.factor");
+  settings.io_buffer_bytes = static_cast<uint64_t>(metadata::node_integer(config, "log.cleaner.io.buffer.size"));
+  settings.io_max_bytes_per_second = get_double("log.cleaner.io.max.bytes.per.second");
+  settings.backoff_ms = metadata::node_integer(config, "log.cleaner.backoff.ms");
   return settings;
 }
 

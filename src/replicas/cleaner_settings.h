@@ -18,9 +18,9 @@ struct CleanerSettings {
   [[nodiscard]] storage::OffsetMapLimits map_limits() const;
   [[nodiscard]] uint32_t block_bytes() const;
   // Bytes that a worker reads between two checks of the I/O throttle.
-  [[nodiscard]] uint64_t turn_bytes() const;
+  [[nodiscard]] uint64_t throttle_interval_bytes() const;
 };
 
-[[nodiscard]] CleanerSettings cleaner_settings(const metadata::EffectiveConfig& keys);
+[[nodiscard]] CleanerSettings cleaner_settings(const metadata::EffectiveConfig& config);
 
 }  // namespace moldau::replicas

@@ -13,27 +13,27 @@
 
 namespace moldau::replicas {
 
-class ClockWatch {
+class ClockMonitor {
  public:
-  ClockWatch(runtime::Environment& environment, runtime::TrustedClock& clock, std::string directory);
+  ClockMonitor(runtime::Environment& environment, runtime::TrustedClock& clock, std::string directory);
 
   // Call before any log is opened.
   [[nodiscard]] runtime::task<void> start();
   // Call every few seconds.
-  [[nodiscard]] runtime::task<void> look();
+  [[nodiscard]] runtime::task<void> check();
   [[nodiscard]] runtime::task<void> write();
 
  private:
-  void take(std::string_view written);
+  void restore(std::string_view contents);
   // Returns whether a forward jump of the wall clock was accepted.
   bool accept_if_synchronized();
-  void tell();
+  void log_state_change();
 
   runtime::Environment& environment_;
   runtime::TrustedClock& clock_;
   std::string path_;
   bool is_ahead_ = false;
-  int looks_behind_ = 0;
+  int checks_behind_ = 0;
   int64_t written_at_ms_ = 0;  // uptime
 };
 

@@ -28,9 +28,9 @@ struct ClockedMachine {
     world.boot(node, [&ahead_ms](Environment& environment) -> task<void> {
       EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
       TrustedClock clock(environment);
-      ClockWatch watch(environment, clock, "/data");
+      ClockMonitor watch(environment, clock, "/data");
       co_await watch.start();
-      co_await watch.look();
+      co_await watch.check();
       ahead_ms = clock.ahead_ms();
     });
     EXPECT_TRUE(world.run_until([this] { return !node.is_running(); }, 1'000'000'000));
@@ -55,7 +55,7 @@ TEST(ClockMonitor, detects_jump_when_first_run_exits_before_its_first_check) {
   machine.world.boot(machine.node, [](Environment& environment) -> task<void> {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
     TrustedClock clock(environment);
-    ClockWatch watch(environment, clock, "/data");
+    ClockMonitor watch(environment, clock, "/data");
     co_await watch.start();
   });
   ASSERT_TRUE(machine.world.run_until([&] { return !machine.node.is_running(); }, 1'000'000));
@@ -103,13 +103,13 @@ TEST(ClockMonitor, accepts_a_jump_while_the_node_runs) {
   machine.world.boot(machine.node, [&](Environment& environment) -> task<void> {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
     TrustedClock clock(environment);
-    ClockWatch watch(environment, clock, "/data");
+    ClockMonitor watch(environment, clock, "/data");
     co_await watch.start();
     machine.jump(9 * hour_ms);
-    co_await watch.look();
+    co_await watch.check();
     before_ms = clock.ahead_ms();
     machine.node.is_clock_synchronized = true;
-    co_await watch.look();
+    co_await watch.check();
     machine.node.is_clock_synchronized = false;
     after_ms = clock.ahead_ms();
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
@@ -128,7 +128,7 @@ TEST(ClockMonitor, uses_one_clock_reading_when_clock_is_corrected_during_startup
   machine.world.boot(machine.node, [&](Environment& environment) -> task<void> {
     TrustedClock clock(environment);
     machine.jump(-30 * hour_ms);
-    ClockWatch watch(environment, clock, "/data");
+    ClockMonitor watch(environment, clock, "/data");
     co_await watch.start();
     machine.jump(30 * hour_ms);
     ahead_ms = clock.ahead_ms();

@@ -11,9 +11,9 @@ namespace moldau::replicas {
 using runtime::task;
 
 static task<void> flush_all(ReplicaShard& shard) {
-  for (auto& [directory, commits] : shard.commits) co_await commits.stop();
+  for (auto& [directory, commits] : shard.group_commits) co_await commits.stop();
   for (const auto& [key, partition] : shard.partitions) {
-    MOLDAU_ASSERT_MSG(!shard.opening.is_locked(), "metadata must not change while logs are being closed");
+    MOLDAU_ASSERT_MSG(!shard.open_mutex.is_locked(), "metadata must not change while logs are being closed");
     storage::Log& log = partition->log();
     if (log.is_offline()) {
       co_await log.abandon();

@@ -17,9 +17,9 @@ class CommitWaiters {
  public:
   // Returns NONE once the high watermark has reached `end`, the error passed to fail_all(), or REQUEST_TIMED_OUT.
   [[nodiscard]] runtime::task<protocol::ErrorCode> wait(Offset end, int64_t deadline_us);
-  void reached(Offset high_watermark);
+  void complete_up_to(Offset high_watermark);
   // Fails all waiters. Used when the high watermark can no longer reach their offsets under this leader.
-  void end_all(protocol::ErrorCode error);
+  void fail_all(protocol::ErrorCode error);
 
  private:
   struct Waiter {

@@ -10,15 +10,16 @@ using runtime::task;
 
 task<void> CordonedDirectories::broker_settings_changed(const metadata::MetadataImage& image) {
   const metadata::ConfigMap config = replicas_.effective_config(image);
-  std::vector<std::string> named;
-  if (image.metadata_version().has_cordoned_log_dirs()) named = metadata::cordoned_log_dirs(config);
+  std::vector<std::string> cordoned_paths;
+  if (image.metadata_version().has_cordoned_log_dirs()) cordoned_paths = metadata::cordoned_log_dirs(config);
   // The config uses the same spelling as log.dirs, where paths may be relative.
-  const std::vector<std::string> spelled = metadata::named_log_dirs(config);
+  const std::vector<std::string> configured_paths = metadata::configured_log_dirs(config);
   const std::vector<std::string>& paths = replicas_.config.logs.log_dirs;
-  for (size_t i = 0; i < std::min(spelled.size(), paths.size()); ++i) std::ranges::replace(named, spelled[i], paths[i]);
+  for (size_t i = 0; i < std::min(configured_paths.size(), paths.size()); ++i)
+    std::ranges::replace(cordoned_paths, configured_paths[i], paths[i]);
   bool has_changed = false;
   for (const auto& directory : replicas_.directories->directories()) {
-    const bool is_cordoned = std::ranges::any_of(named, [&](std::string_view name) {
+    const bool is_cordoned = std::ranges::any_of(cordoned_paths, [&](std::string_view name) {
       while (name.size() > 1 && name.ends_with('/')) name.remove_suffix(1);
       return name == directory->path();
     });
@@ -28,7 +29,7 @@ task<void> CordonedDirectories::broker_settings_changed(const metadata::Metadata
              is_cordoned ? "cordoned: it accepts no new partitions" : "no longer cordoned");
   }
   // Report in the background: the controller responds only after this call has returned and the image is applied.
-  if (reports_ && has_changed) reporting_.spawn(report());
+  if (is_reporting_enabled_ && has_changed) reporting_.spawn(report());
   return runtime::ready();
 }
 
@@ -37,7 +38,7 @@ task<void> CordonedDirectories::report() {
 }
 
 task<void> CordonedDirectories::stop() {
-  reports_ = false;
+  is_reporting_enabled_ = false;
   co_await reporting_.join();
 }
 

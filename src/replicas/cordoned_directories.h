@@ -17,7 +17,7 @@ class CordonedDirectories final : public Subscriber {
   // Applies the current value of the config. Below metadata.version 4.3-IV0 no directory is cordoned.
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   // Reports every change from now on. Until then the heartbeat that unfences the broker reports the state.
-  void start() { reports_ = true; }
+  void start() { is_reporting_enabled_ = true; }
   [[nodiscard]] runtime::task<void> stop();
 
  private:
@@ -25,7 +25,7 @@ class CordonedDirectories final : public Subscriber {
 
   Replicas& replicas_;
   Lifecycle& lifecycle_;
-  bool reports_ = false;
+  bool is_reporting_enabled_ = false;
   runtime::Scope reporting_;
 };
 

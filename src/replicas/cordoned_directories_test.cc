@@ -7,13 +7,13 @@ using namespace server;
 
 namespace {
 
-struct Changed {
+struct CordonResult {
   ErrorCode error = ErrorCode::none;
   std::string message;
 };
 
 // Sets cordoned.log.dirs, or deletes it if `value` is null. The change has taken effect when the response arrives.
-task<Changed> cordon(TestBroker& broker, std::optional<std::string> value, std::string node = "1") {
+task<CordonResult> cordon(TestBroker& broker, std::optional<std::string> value, std::string node = "1") {
   protocol::IncrementalAlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = 4;
@@ -22,23 +22,23 @@ task<Changed> cordon(TestBroker& broker, std::optional<std::string> value, std::
   config.name = "cordoned.log.dirs";
   config.config_operation = value ? 0 : 1;
   config.value = value;
-  const auto response = co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(std::move(request));
-  co_return Changed{response.responses.at(0).error_code, response.responses.at(0).error_message.value_or("")};
+  const auto response = co_await broker.send<protocol::IncrementalAlterConfigsResponse>(std::move(request));
+  co_return CordonResult{response.responses.at(0).error_code, response.responses.at(0).error_message.value_or("")};
 }
 
 task<ErrorCode> try_to_create(TestBroker& broker, std::string topic) {
   protocol::CreateTopicsRequest request;
-  auto& made = request.topics.emplace_back();
-  made.name = topic;
-  made.num_partitions = 2;
-  made.replication_factor = 1;
-  co_return (co_await broker.ask<protocol::CreateTopicsResponse>(std::move(request))).topics.at(0).error_code;
+  auto& new_topic = request.topics.emplace_back();
+  new_topic.name = topic;
+  new_topic.num_partitions = 2;
+  new_topic.replication_factor = 1;
+  co_return (co_await broker.send<protocol::CreateTopicsResponse>(std::move(request))).topics.at(0).error_code;
 }
 
 task<std::string> cordoned(TestBroker& broker, int16_t version = 5) {
   protocol::DescribeLogDirsRequest request;
   std::string paths;
-  const auto log_dirs = co_await broker.ask<protocol::DescribeLogDirsResponse>(request, version);
+  const auto log_dirs = co_await broker.send<protocol::DescribeLogDirsResponse>(request, version);
   for (const auto& directory : log_dirs.results)
     if (directory.is_cordoned) paths += directory.log_dir;
   co_return paths;
@@ -46,7 +46,7 @@ task<std::string> cordoned(TestBroker& broker, int16_t version = 5) {
 
 TEST(CordonedDirectories, accept_no_new_partitions_but_keep_existing_ones) {
   Machine machine;
-  const Story checks = [](TestBroker& broker) -> task<void> {
+  const Scenario checks = [](TestBroker& broker) -> task<void> {
     EXPECT_EQ(co_await cordoned(broker), "/b");
     EXPECT_EQ(co_await move(broker, "t", 0, "/b"), ErrorCode::invalid_replica_assignment);
     EXPECT_EQ(co_await move(broker, "not-there", 0, "/b"), ErrorCode::invalid_replica_assignment);
@@ -94,9 +94,9 @@ TEST(CordonedDirectories, must_be_listed_in_log_dirs) {
   Machine machine;
   machine.run([](TestBroker& broker) -> task<void> {
     for (const std::string value : {"/c", "/a,/c", "*,/a"}) {
-      const Changed changed = co_await cordon(broker, value);
-      EXPECT_EQ(changed.error, ErrorCode::invalid_request) << value;
-      EXPECT_NE(changed.message.find("cordoned.log.dirs"), std::string::npos) << changed.message;
+      const CordonResult outcome = co_await cordon(broker, value);
+      EXPECT_EQ(outcome.error, ErrorCode::invalid_request) << value;
+      EXPECT_NE(outcome.message.find("cordoned.log.dirs"), std::string::npos) << outcome.message;
     }
     EXPECT_EQ((co_await cordon(broker, "/a", "")).error, ErrorCode::invalid_request) << "as a cluster-wide default";
     EXPECT_EQ(co_await cordoned(broker), "");

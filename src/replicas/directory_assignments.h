@@ -17,13 +17,14 @@ class DirectoryAssignments final : public Subscriber {
   DirectoryAssignments(Replicas& replicas, quorum::ControllerChannel& controller)
       : replicas_(replicas), controller_(controller) {}
 
-  runtime::task<void> opened(ReplicaShard& shard, Partition& partition, const metadata::Partition& described) override;
+  runtime::task<void> opened(ReplicaShard& shard, Partition& partition,
+                             const metadata::Partition& registration) override;
 
   // Queues a report that the replica's log is in the directory with this id.
-  void note(PartitionKey key, Uuid directory);
+  void enqueue(PartitionKey key, Uuid directory);
   // Sends the queued assignments. Returns false if the request failed, in which case they stay queued.
   [[nodiscard]] runtime::task<bool> send();
-  [[nodiscard]] bool has_queued() const { return !waiting_.empty(); }
+  [[nodiscard]] bool has_queued() const { return !pending_.empty(); }
   // Stops the background task. send() still works.
   [[nodiscard]] runtime::task<void> stop();
 
@@ -32,9 +33,9 @@ class DirectoryAssignments final : public Subscriber {
 
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;
-  std::unordered_map<PartitionKey, Uuid, PartitionKeyHash> waiting_;
-  runtime::Mutex sending_;
-  runtime::Signal stop_asked_;
+  std::unordered_map<PartitionKey, Uuid, PartitionKeyHash> pending_;
+  runtime::Mutex send_mutex_;
+  runtime::Signal stop_requested_;
   bool is_running_ = false;
   bool stopping_ = false;
   runtime::Scope background_;

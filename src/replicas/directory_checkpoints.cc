@@ -18,13 +18,13 @@ using Offsets = std::vector<PartitionOffset>;
 
 constexpr auto name_of = [](const auto& entry) { return std::tie(entry.topic, entry.partition); };
 
-struct Checkpointed {
+struct CheckpointEntries {
   Offsets recovery_points;
   Offsets log_starts;
   Offsets high_watermarks;
   std::vector<storage::SealEntry> seals;
 };
-using ByDirectory = std::unordered_map<std::string, Checkpointed>;
+using ByDirectory = std::unordered_map<std::string, CheckpointEntries>;
 
 using SealsByDirectory = std::unordered_map<std::string, std::vector<storage::SealEntry>>;
 
@@ -34,10 +34,10 @@ void collect(const storage::Log& log, SealsByDirectory& into) {
 }
 
 // Includes future logs. As in Kafka, their checkpoint entries use the plain topic and partition.
-SealsByDirectory collect_all_of(const ReplicaShard& shard) {
+SealsByDirectory collect_shard_seals(const ReplicaShard& shard) {
   SealsByDirectory all;
   for (const auto& [key, partition] : shard.partitions) {
-    if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().note_caught_up();
+    if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().mark_caught_up();
     collect(partition->log(), all);
   }
   for (const auto& [key, future] : shard.futures) collect(*future, all);
@@ -46,11 +46,13 @@ SealsByDirectory collect_all_of(const ReplicaShard& shard) {
 
 // Keeps the checkpoint entries of logs that could not be opened. Without its log start offset, such a log would expose
 // deleted records again once it can be opened.
-void keep_unopened(const LogDir& directory, Checkpointed& entries) {
-  if (std::ranges::all_of(directory.found, [](const auto& one) { return one.second == LogDir::Found::opened; })) return;
+void keep_unopened(const LogDir& directory, CheckpointEntries& entries) {
+  if (std::ranges::all_of(directory.found, [](const auto& entry) { return entry.second == LogDir::LoadState::opened; }))
+    return;
   for (const storage::FoundPartition& found : directory.files->found()) {
     const auto& [topic, partition, kind] = found.partition;
-    if (kind != storage::PartitionDirectoryKind::live || directory.found.at(found.name).load() == LogDir::Found::opened)
+    if (kind != storage::PartitionDirectoryKind::live ||
+        directory.found.at(found.name).load() == LogDir::LoadState::opened)
       continue;
     const auto kept = directory.files->checkpointed(topic, partition);
     if (kept.recovery_point) entries.recovery_points.push_back({topic, partition, *kept.recovery_point});
@@ -70,12 +72,12 @@ void keep_unopened(const LogDir& directory, Checkpointed& entries) {
 }
 
 // Sorts once for all checkpoint files, and sorts only pointers: this runs every few seconds, even for idle partitions.
-Checkpointed merge_seals(std::vector<SealsByDirectory>& of_shards, const std::string& path) {
+CheckpointEntries merge_seals(std::vector<SealsByDirectory>& per_shard, const std::string& path) {
   std::vector<storage::SealEntry*> sorted;
-  for (SealsByDirectory& of_shard : of_shards)
-    for (storage::SealEntry& entry : of_shard[path]) sorted.push_back(&entry);
+  for (SealsByDirectory& shard_seals : per_shard)
+    for (storage::SealEntry& entry : shard_seals[path]) sorted.push_back(&entry);
   std::ranges::sort(sorted, {}, [](const storage::SealEntry* entry) { return name_of(*entry); });
-  Checkpointed entries;
+  CheckpointEntries entries;
   entries.recovery_points.reserve(sorted.size());
   entries.high_watermarks.reserve(sorted.size());
   entries.seals.reserve(sorted.size());
@@ -90,10 +92,10 @@ Checkpointed merge_seals(std::vector<SealsByDirectory>& of_shards, const std::st
 }
 
 task<ByDirectory> collect_all(Replicas& replicas) {
-  std::vector<SealsByDirectory> of_shards = co_await replicas.shards.on_all(collect_all_of);
+  std::vector<SealsByDirectory> per_shard = co_await replicas.shards.on_all(collect_shard_seals);
   ByDirectory all;
   for (const auto& directory : replicas.directories->directories()) {
-    Checkpointed& entries = all[directory->path()] = merge_seals(of_shards, directory->path());
+    CheckpointEntries& entries = all[directory->path()] = merge_seals(per_shard, directory->path());
     keep_unopened(*directory, entries);
   }
   co_return all;
@@ -130,21 +132,21 @@ task<void> write_seals(Replicas& replicas, ByDirectory& all, bool is_final) {
 }
 
 // Finds a partition's entry in a checkpoint sorted by name. The range has at most one element.
-std::ranges::subrange<Offsets::const_iterator> entry_of(const Offsets& offsets, const WantedLog& wanted) {
-  return std::ranges::equal_range(offsets, std::tie(wanted.topic, wanted.partition), {}, name_of);
+std::ranges::subrange<Offsets::const_iterator> entry_of(const Offsets& offsets, const LogSpec& spec) {
+  return std::ranges::equal_range(offsets, std::tie(spec.topic, spec.partition), {}, name_of);
 }
 
-bool is_in_a_checkpoint(const LogDir& directory, const WantedLog& wanted) {
+bool is_checkpointed(const LogDir& directory, const LogSpec& spec) {
   return std::ranges::any_of(std::array{&directory.written_recovery_points, &directory.written_log_starts,
                                         &directory.written_high_watermarks, &directory.written_cleaner_offsets},
-                             [&](const Offsets* written) { return !entry_of(*written, wanted).empty(); });
+                             [&](const Offsets* written) { return !entry_of(*written, spec).empty(); });
 }
 
 // Removes one partition from a checkpoint file. `written` is the file's current content.
 template <class Write>
-task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Offsets& written, const WantedLog& wanted,
+task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Offsets& written, const LogSpec& spec,
                                             Write write) {
-  const auto stale = entry_of(written, wanted);
+  const auto stale = entry_of(written, spec);
   if (stale.empty()) co_return storage::log_result<>{};
   Offsets kept(written.cbegin(), stale.begin());
   kept.insert(kept.end(), stale.end(), written.cend());
@@ -155,22 +157,22 @@ task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Of
 
 }  // namespace
 
-task<storage::log_result<LogDir*>> DirectorySet::place(Replicas& replicas, const WantedLog& wanted) {
-  LogDir* home = place_new(wanted);
-  if (home == nullptr) co_return home;
+task<storage::log_result<LogDir*>> DirectorySet::place_log(Replicas& replicas, const LogSpec& spec) {
+  LogDir* target = choose_directory(spec);
+  if (target == nullptr) co_return target;
   // Thousands of partitions may be recreated together. The first one purges all deleted partitions from the
   // checkpoints; otherwise each would rewrite the files.
-  if (wanted.is_new && is_in_a_checkpoint(*home, wanted)) co_await forget_deleted_partitions(replicas);
-  const auto forgotten = co_await forget_checkpoints(*home, wanted);
-  if (forgotten) co_return home;
-  --home->partitions;
-  co_return fail(storage::Error(forgotten.error()));
+  if (spec.is_new && is_checkpointed(*target, spec)) co_await prune_checkpoints(replicas);
+  const auto removed = co_await remove_checkpoint_entries(*target, spec);
+  if (removed) co_return target;
+  --target->partitions;
+  co_return fail(storage::Error(removed.error()));
 }
 
-task<void> DirectorySet::forget_deleted_partitions(Replicas& replicas) {
+task<void> DirectorySet::prune_checkpoints(Replicas& replicas) {
   co_await checkpoint_recovery_points(replicas);
   co_await checkpoint_high_watermarks(replicas);
-  const auto turn = co_await checkpointing_.lock();
+  const auto lock = co_await checkpoint_mutex_.lock();
   for (const auto& directory : directories_) {
     Offsets cleaned;
     std::ranges::set_intersection(directory->written_cleaner_offsets, directory->written_recovery_points,
@@ -180,27 +182,27 @@ task<void> DirectorySet::forget_deleted_partitions(Replicas& replicas) {
   }
 }
 
-task<storage::log_result<>> DirectorySet::forget_checkpoints(LogDir& directory, const WantedLog& wanted) {
+task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& directory, const LogSpec& spec) {
   using storage::LogDirectory;
-  const auto turn = co_await checkpointing_.lock();
-  const auto forget = [&](Offsets& written, auto write) {
-    return rewrite_without(*directory.files, written, wanted, write);
+  const auto lock = co_await checkpoint_mutex_.lock();
+  const auto remove_entry = [&](Offsets& written, auto write) {
+    return rewrite_without(*directory.files, written, spec, write);
   };
   // Keep the seal entry during startup, when it is the evidence that a log is missing.
-  if (const auto* sealed = directory.written_seal.find(wanted.topic, wanted.partition);
-      sealed != nullptr && sealed->topic_id == wanted.topic_id && !loading_) {
+  if (const auto* sealed = directory.written_seal.find(spec.topic, spec.partition);
+      sealed != nullptr && sealed->topic_id == spec.topic_id && !loading_) {
     storage::DirectorySeal seal = directory.written_seal;
     seal.entries.erase(seal.entries.begin() + (sealed - directory.written_seal.entries.data()));
     MOLDAU_CO_CHECK(co_await replace_seal(directory, std::move(seal)));
   }
-  MOLDAU_CO_CHECK(co_await forget(directory.written_log_starts, &LogDirectory::write_log_starts));
-  MOLDAU_CO_CHECK(co_await forget(directory.written_recovery_points, &LogDirectory::write_recovery_points));
-  MOLDAU_CO_CHECK(co_await forget(directory.written_high_watermarks, &LogDirectory::write_high_watermarks));
-  co_return co_await forget(directory.written_cleaner_offsets, &LogDirectory::write_cleaner_offsets);
+  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_log_starts, &LogDirectory::write_log_starts));
+  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_recovery_points, &LogDirectory::write_recovery_points));
+  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_high_watermarks, &LogDirectory::write_high_watermarks));
+  co_return co_await remove_entry(directory.written_cleaner_offsets, &LogDirectory::write_cleaner_offsets);
 }
 
 task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
-  const auto turn = co_await checkpointing_.lock();
+  const auto lock = co_await checkpoint_mutex_.lock();
   ByDirectory all = co_await collect_all(replicas);
   co_await write_seals(replicas, all, false);
   for (const auto& directory : directories_)
@@ -209,11 +211,11 @@ task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
 }
 
 task<void> DirectorySet::checkpoint_recovery_points(Replicas& replicas) {
-  const auto turn = co_await checkpointing_.lock();
+  const auto lock = co_await checkpoint_mutex_.lock();
   ByDirectory all = co_await collect_all(replicas);
   co_await write_seals(replicas, all, false);
   for (const auto& directory : directories_) {
-    Checkpointed& entries = all[directory->path()];
+    CheckpointEntries& entries = all[directory->path()];
     co_await write_if_changed(*directory->files, std::move(entries.recovery_points), directory->written_recovery_points,
                               &storage::LogDirectory::write_recovery_points);
     co_await write_if_changed(*directory->files, std::move(entries.log_starts), directory->written_log_starts,
@@ -222,7 +224,7 @@ task<void> DirectorySet::checkpoint_recovery_points(Replicas& replicas) {
 }
 
 task<void> DirectorySet::seal(Replicas& replicas, bool is_final) {
-  const auto turn = co_await checkpointing_.lock();
+  const auto lock = co_await checkpoint_mutex_.lock();
   ByDirectory all = co_await collect_all(replicas);
   co_await write_seals(replicas, all, is_final);
 }

@@ -23,12 +23,12 @@ class DirectoryFailures {
  public:
   // `shut_down_node` is called with a human-readable reason if the node cannot continue.
   DirectoryFailures(Replicas& replicas, ReplicaMover& mover, DirectoryAssignments& assignments, Lifecycle& lifecycle,
-                    std::function<void(const std::string&)> end_node)
+                    std::function<void(const std::string&)> shut_down_node)
       : replicas_(replicas),
         mover_(mover),
         assignments_(assignments),
         lifecycle_(lifecycle),
-        end_node_(std::move(end_node)) {}
+        shut_down_node_(std::move(shut_down_node)) {}
 
   // Subscribes to failures. Call it before any log is opened.
   void attach();
@@ -37,20 +37,20 @@ class DirectoryFailures {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  void failed(LogDir& directory);
+  void on_failure(LogDir& directory);
   runtime::task<void> handle(LogDir& directory);
-  runtime::task<void> tell_partitions(ReplicaShard& shard, const LogDir& directory);
-  runtime::task<bool> tell_controller();
+  runtime::task<void> notify_partitions(ReplicaShard& shard, const LogDir& directory);
+  runtime::task<bool> notify_controller();
 
   Replicas& replicas_;
   ReplicaMover& mover_;
   DirectoryAssignments& assignments_;
   Lifecycle& lifecycle_;
-  std::function<void(const std::string&)> end_node_;
+  std::function<void(const std::string&)> shut_down_node_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   bool watching_ = false;
   bool stopping_ = false;
-  runtime::Signal stop_asked_;
+  runtime::Signal stop_requested_;
   runtime::Scope background_;
 };
 

@@ -33,11 +33,11 @@ bool DirectorySet::all_offline() const {
   return std::ranges::all_of(directories_, [](const auto& directory) { return directory->is_offline(); });
 }
 
-void DirectorySet::on_failure(const std::function<void(LogDir&)>& tell) {
+void DirectorySet::on_failure(const std::function<void(LogDir&)>& callback) {
   for (const auto& directory : directories_)
-    directory->files->health()->on_offline([tell, failed = directory.get()] { tell(*failed); });
+    directory->files->health()->on_offline([callback, failed = directory.get()] { callback(*failed); });
   if (metadata_only_)
-    metadata_only_->files->health()->on_offline([tell, failed = metadata_only_.get()] { tell(*failed); });
+    metadata_only_->files->health()->on_offline([callback, failed = metadata_only_.get()] { callback(*failed); });
 }
 
 std::string DirectorySet::any_partition_found() const {
@@ -51,16 +51,17 @@ int64_t DirectorySet::previous_broker_epoch() const {
   std::optional<int64_t> epoch;
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    const std::optional<int64_t> here = directory->files->previous_broker_epoch();
-    if (!here || (epoch && epoch != here)) return -1;
-    epoch = here;
+    const std::optional<int64_t> directory_epoch = directory->files->previous_broker_epoch();
+    if (!directory_epoch || (epoch && epoch != directory_epoch)) return -1;
+    epoch = directory_epoch;
   }
   return epoch.value_or(-1);
 }
 
-bool DirectorySet::was_only_killed(int64_t broker_epoch) const {
-  return std::ranges::all_of(
-      directories_, [&](const auto& dir) { return dir->is_offline() || dir->files->was_only_killed(broker_epoch); });
+bool DirectorySet::was_process_crash(int64_t broker_epoch) const {
+  return std::ranges::all_of(directories_, [&](const auto& dir) {
+    return dir->is_offline() || dir->files->crashed_without_reboot(broker_epoch);
+  });
 }
 
 bool DirectorySet::was_sealed() const {
@@ -70,13 +71,13 @@ bool DirectorySet::was_sealed() const {
 
 // --- placement ---
 
-void DirectorySet::prefer(const std::string& topic, int32_t partition, const LogDir& directory) {
+void DirectorySet::set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory) {
   if (preferred_.size() < max_preferences) preferred_[{topic, partition}] = &directory;
 }
 
-LogDir* DirectorySet::place_new(const WantedLog& wanted) {
-  const auto preferred = preferred_.extract({wanted.topic, wanted.partition});
-  LogDir* best = preferred.empty() ? find(wanted.directory) : find(preferred.mapped()->path());
+LogDir* DirectorySet::choose_directory(const LogSpec& spec) {
+  const auto preferred = preferred_.extract({spec.topic, spec.partition});
+  LogDir* best = preferred.empty() ? find(spec.directory) : find(preferred.mapped()->path());
   if (best == nullptr || best->is_offline()) {
     best = nullptr;
     const auto comes_before = [](const LogDir& candidate, const LogDir& other) {
@@ -92,15 +93,16 @@ LogDir* DirectorySet::place_new(const WantedLog& wanted) {
 
 // --- deletion ---
 
-task<std::optional<DirectorySet::Deleted>> DirectorySet::set_deleted_aside(storage::Log& log) {
-  LogDir* home = find(log.log_dir());
-  MOLDAU_ASSERT(home != nullptr);
-  Deleted deleted{.due_ms = environment_.wall_clock_ms() + log.config().file_delete_delay_ms,
-                  .directory = home,
-                  .name = home->files->deletion_name(log.topic(), log.partition(), PartitionDirectoryKind::deleted)};
-  --home->partitions;
+task<std::optional<DirectorySet::PendingDeletion>> DirectorySet::rename_for_deletion(storage::Log& log) {
+  LogDir* directory = find(log.log_dir());
+  MOLDAU_ASSERT(directory != nullptr);
+  PendingDeletion deleted{
+      .due_ms = environment_.wall_clock_ms() + log.config().file_delete_delay_ms,
+      .directory = directory,
+      .name = directory->files->deletion_name(log.topic(), log.partition(), PartitionDirectoryKind::deleted)};
+  --directory->partitions;
   bool is_renamed = false;
-  if (!home->is_offline()) {  // otherwise leave the files; the next startup treats them as strays
+  if (!directory->is_offline()) {  // otherwise leave the files; the next startup treats them as strays
     const auto renamed = co_await log.rename_directory(deleted.name);
     if (!renamed)
       log_error("cannot rename {}-{} for deletion: {}", log.topic(), log.partition(), renamed.error().message);
@@ -112,15 +114,15 @@ task<std::optional<DirectorySet::Deleted>> DirectorySet::set_deleted_aside(stora
 
 // Syncs each log directory once for all its partitions: a topic may have thousands.
 task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs) {
-  std::vector<Deleted> all;
+  std::vector<PendingDeletion> all;
   std::map<LogDir*, std::shared_ptr<storage::Log>> changed;
   for (std::shared_ptr<storage::Log>& log : logs) {
-    std::optional<Deleted> deleted = co_await set_deleted_aside(*log);
+    std::optional<PendingDeletion> deleted = co_await rename_for_deletion(*log);
     if (!deleted) continue;
     changed[deleted->directory] = std::move(log);
     all.push_back(std::move(*deleted));
   }
-  for (const auto& [directory, log] : changed) (void)co_await log->sync_name();
+  for (const auto& [directory, log] : changed) (void)co_await log->sync_parent_directory();
   co_await runtime::call_on(shard.replicas.first_shard().shard, [this, &all] {
     std::ranges::move(all, std::back_inserter(deleted_));
     return runtime::ready();
@@ -132,20 +134,21 @@ task<void> DirectorySet::delete_log(ReplicaShard& shard, std::shared_ptr<storage
 }
 
 task<void> DirectorySet::remove_deleted_partitions() {
-  std::vector<Deleted> due;
-  std::erase_if(deleted_, [&](Deleted& deleted) {
+  std::vector<PendingDeletion> due;
+  std::erase_if(deleted_, [&](PendingDeletion& deleted) {
     if (deleted.due_ms > environment_.wall_clock_ms()) return false;
     due.push_back(std::move(deleted));
     return true;
   });
-  for (const Deleted& deleted : due) {
+  for (const PendingDeletion& deleted : due) {
     if (deleted.directory->is_offline()) continue;
     const auto removed = co_await deleted.directory->files->remove(deleted.name);
     if (!removed) log_warning("{}", removed.error().message);
   }
 }
 
-task<void> DirectorySet::set_aside(LogDir& directory, std::string name, const std::string& topic, int32_t partition) {
+task<void> DirectorySet::rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
+                                         int32_t partition) {
   const std::string stray = directory.files->deletion_name(topic, partition, PartitionDirectoryKind::stray);
   const auto renamed =
       co_await environment_.files().rename(directory.path() + "/" + name, directory.path() + "/" + stray);
@@ -166,44 +169,45 @@ task<void> DirectorySet::finish_loading() {
       if (kind == PartitionDirectoryKind::deleted)
         deleted_.push_back({.due_ms = environment_.wall_clock_ms(), .directory = directory.get(), .name = found.name});
       if (kind == PartitionDirectoryKind::deleted || kind == PartitionDirectoryKind::stray) continue;
-      if (directory->found.at(found.name).load() != LogDir::Found::unclaimed) continue;
+      if (directory->found.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
       --directory->partitions;
-      co_await set_aside(*directory, found.name, topic, partition);
-      directory->found.at(found.name).store(LogDir::Found::opened);  // a recreated topic starts at offset 0
+      co_await rename_to_stray(*directory, found.name, topic, partition);
+      directory->found.at(found.name).store(LogDir::LoadState::opened);  // a recreated topic starts at offset 0
     }
   }
   for (LogDir* directory : online_directories()) {
-    const auto noted = co_await directory->files->note_running();
-    if (!noted)
+    const auto recorded = co_await directory->files->mark_running();
+    if (!recorded)
       log_warning("{}: startup after a crash will need full log recovery: {}", directory->path(),
-                  noted.error().message);
+                  recorded.error().message);
   }
   co_await remove_deleted_partitions();
 }
 
-task<void> DirectorySet::forget_older_boots() {
+task<void> DirectorySet::remove_stale_run_files() {
   for (LogDir* directory : online_directories()) {
-    const auto done = co_await directory->files->forget_older_boot();
+    const auto done = co_await directory->files->remove_stale_run_file();
     if (!done) log_warning("{}", done.error().message);
   }
 }
 
-task<storage::log_result<>> DirectorySet::begin_run(int64_t found, int64_t own, bool manifests_count) {
+task<storage::log_result<>> DirectorySet::begin_run(int64_t previous_epoch, int64_t current_epoch,
+                                                    bool trust_manifests) {
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    const auto begun = co_await directory->files->begin_run(found, own, manifests_count);
+    const auto begun = co_await directory->files->begin_run(previous_epoch, current_epoch, trust_manifests);
     directory->written_seal = directory->files->seal();
     if (begun) continue;
     directory->files->health()->set_offline(begun.error().message);
     if (directory.get() == metadata_directory_ || all_offline()) co_return begun;
   }
-  if (metadata_only_) co_await metadata_only_->files->be_ready_to_fail();
+  if (metadata_only_) co_await metadata_only_->files->prepare_run_file();
   co_return storage::log_result<>{};
 }
 
 // --- periodic work and shutdown ---
 
-task<void> DirectorySet::measure_room() {
+task<void> DirectorySet::update_free_space() {
   std::vector<LogDir*> all;
   for (const auto& directory : directories_) all.push_back(directory.get());
   if (metadata_only_) all.push_back(metadata_only_.get());
@@ -213,22 +217,22 @@ task<void> DirectorySet::measure_room() {
     if (health->is_offline())
       co_await storage::record_failed_flush(environment_.files(), health, "the directory went offline");
     else
-      co_await directory->files->measure_room();
+      co_await directory->files->update_free_space();
   }
 }
 
-static void report_unmarked(const storage::log_result<>& written) {
+static void log_marker_failure(const storage::log_result<>& written) {
   if (!written) log_error("{}: the next startup will run log recovery", written.error().message);
 }
 
 task<void> DirectorySet::renew_clean_shutdown(int64_t broker_epoch) {
   for (LogDir* directory : online_directories())
-    report_unmarked(co_await directory->files->renew_clean_shutdown(broker_epoch));
+    log_marker_failure(co_await directory->files->renew_clean_shutdown(broker_epoch));
 }
 
 task<void> DirectorySet::mark_clean_shutdown(int64_t broker_epoch) {
   for (const auto& directory : directories_)
-    if (!directory->is_offline()) report_unmarked(co_await directory->files->mark_clean_shutdown(broker_epoch));
+    if (!directory->is_offline()) log_marker_failure(co_await directory->files->mark_clean_shutdown(broker_epoch));
   if (!metadata_only_ || metadata_only_->files->is_offline()) co_return;
   const auto removed = co_await storage::remove_run_file(environment_.files(), metadata_only_->path());
   if (!removed) log_warning("{}", removed.error().message());

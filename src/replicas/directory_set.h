@@ -32,8 +32,8 @@ struct LogDir {
       false};  // gets no new partitions if another directory is available (cordoned_directories.h)
   // The partition directories found at startup, by name: whether a topic in the metadata has claimed each, and whether
   // its log was opened.
-  enum class Found : uint8_t { unclaimed, claimed, opened };
-  std::unordered_map<std::string, std::atomic<Found>> found;
+  enum class LoadState : uint8_t { unclaimed, claimed, opened };
+  std::unordered_map<std::string, std::atomic<LoadState>> found;
   std::unordered_map<std::string, std::string> found_futures;  // partition directory name -> future log's name
 
   // The current on-disk contents of the checkpoints and the seal.
@@ -48,7 +48,7 @@ struct LogDir {
 };
 
 // Describes the log of a replica assigned to this node.
-struct WantedLog {
+struct LogSpec {
   std::string topic;
   Uuid topic_id;
   int32_t partition = 0;
@@ -86,14 +86,14 @@ class DirectorySet {
   [[nodiscard]] runtime::task<result<void, std::string>> format();
   // Removes the files and directories that this startup created. Call it if startup fails before anything other than
   // format() has written to disk.
-  [[nodiscard]] runtime::task<void> take_back();
+  [[nodiscard]] runtime::task<void> roll_back();
 
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   // The previous run's broker epoch if every online directory was shut down cleanly, otherwise -1 (KIP-966).
   [[nodiscard]] int64_t previous_broker_epoch() const;
   // Whether the previous run, which had this epoch, ended in a process crash without a reboot, so that no directory
   // lost any writes.
-  [[nodiscard]] bool was_only_killed(int64_t broker_epoch) const;
+  [[nodiscard]] bool was_process_crash(int64_t broker_epoch) const;
   // Whether the previous run shut down cleanly and sealed every log end offset. Valid after begin_run().
   [[nodiscard]] bool was_sealed() const;
 
@@ -105,7 +105,7 @@ class DirectorySet {
   [[nodiscard]] bool any_offline() const;
   [[nodiscard]] bool all_offline() const;
   // Registers a callback for future directory failures. It may run on any shard.
-  void on_failure(const std::function<void(LogDir&)>& tell);
+  void on_failure(const std::function<void(LogDir&)>& callback);
 
   // The path of any partition found at startup, or empty if there is none.
   [[nodiscard]] std::string any_partition_found() const;
@@ -113,29 +113,30 @@ class DirectorySet {
   // Opens a partition's existing log, or creates one (directory_logs.cc). A future log left by an interrupted move is
   // added to ReplicaShard::futures.
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log(ReplicaShard& shard,
-                                                                                           WantedLog wanted);
+                                                                                           LogSpec spec);
   // Creates an empty future log for the partition in `target`.
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> make_future(
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> create_future_log(
       ReplicaShard& shard, const storage::Log& current, LogDir& target);
   // Renames the partition directories now, and deletes them after file.delete.delay.ms.
   [[nodiscard]] runtime::task<void> delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs);
   [[nodiscard]] runtime::task<void> delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log);
   // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). On shard 0.
-  void prefer(const std::string& topic, int32_t partition, const LogDir& directory);
+  void set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory);
 
-  // Call as soon as startup validation has passed, before any flush (LogDirectory::forget_older_boot).
-  [[nodiscard]] runtime::task<void> forget_older_boots();
+  // Call as soon as startup validation has passed, before any flush (LogDirectory::remove_stale_run_file).
+  [[nodiscard]] runtime::task<void> remove_stale_run_files();
   // Call before any partition is opened. `previous_epoch` is the broker epoch found in the metadata (-1 if none), and
   // `current_epoch` is this run's. With `trust_manifests`, manifests are valid even if the seal is not (incarnation.h).
-  [[nodiscard]] runtime::task<storage::log_result<>> begin_run(int64_t found, int64_t own, bool manifests_count);
+  [[nodiscard]] runtime::task<storage::log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch,
+                                                               bool trust_manifests);
 
   // Call once every partition in the metadata has been opened. As in Kafka, unclaimed logs are renamed as strays.
   [[nodiscard]] runtime::task<void> finish_loading();
 
   // Updates how much clients may still write. Without it they could fill the disk completely.
-  [[nodiscard]] runtime::task<void> measure_room();
+  [[nodiscard]] runtime::task<void> update_free_space();
   // Hold this lock while collecting offsets for a checkpoint and writing it.
-  [[nodiscard]] runtime::task<runtime::Mutex::Held> hold_checkpoints() { return checkpointing_.lock(); }
+  [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_checkpoints() { return checkpoint_mutex_.lock(); }
   // directory_checkpoints.cc
   [[nodiscard]] runtime::task<void> checkpoint_high_watermarks(Replicas& replicas);
   [[nodiscard]] runtime::task<void> checkpoint_recovery_points(Replicas& replicas);
@@ -154,53 +155,52 @@ class DirectorySet {
   // directory_opening.cc
   [[nodiscard]] runtime::task<result<void, std::string>> open_all();
   [[nodiscard]] runtime::task<result<void, std::string>> open_metadata_directory();
-  [[nodiscard]] runtime::task<result<void, std::string>> look_first();
+  [[nodiscard]] runtime::task<result<void, std::string>> preflight_check();
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<LogDir>>> open_one(const std::string& path,
                                                                                      bool may_be_offline);
   [[nodiscard]] std::vector<LogDir*> online_directories() const;
-  [[nodiscard]] runtime::task<result<void, std::string>> recognise();
-  [[nodiscard]] runtime::task<void> note_missing(std::string path);
+  [[nodiscard]] runtime::task<result<void, std::string>> identify_directories();
+  [[nodiscard]] runtime::task<void> track_created_path(std::string path);
 
   // directory_logs.cc
-  [[nodiscard]] runtime::task<std::vector<LogDir*>> holders_of(const std::string& name);
-  [[nodiscard]] storage::LogOptions options_of(ReplicaShard& shard, const WantedLog& wanted, LogDir& directory,
+  [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(const std::string& name);
+  [[nodiscard]] storage::LogOptions options_of(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
                                                const std::string& name) const;
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_in(ReplicaShard& shard,
-                                                                                          const WantedLog& wanted,
+                                                                                          const LogSpec& spec,
                                                                                           LogDir& directory,
                                                                                           std::string name);
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_found(ReplicaShard& shard,
-                                                                                             const WantedLog& wanted,
-                                                                                             const std::string& name);
-  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> one_of_two(ReplicaShard& shard, const WantedLog& wanted,
-                                                                        std::unique_ptr<storage::Log> one,
-                                                                        std::unique_ptr<storage::Log> other);
-  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> open_future(ReplicaShard& shard, const WantedLog& wanted,
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_existing(
+      ReplicaShard& shard, const LogSpec& spec, const std::string& name);
+  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> resolve_duplicate(ReplicaShard& shard, const LogSpec& spec,
+                                                                               std::unique_ptr<storage::Log> log,
+                                                                               std::unique_ptr<storage::Log> other);
+  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> open_future(ReplicaShard& shard, const LogSpec& spec,
                                                                          const std::string& name);
-  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> make_log(ReplicaShard& shard,
-                                                                                           const WantedLog& wanted,
-                                                                                           const std::string& name);
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> create_log(ReplicaShard& shard,
+                                                                                             const LogSpec& spec,
+                                                                                             const std::string& name);
   // Marks a log created at startup as incomplete if a seal shows that this replica previously had records.
-  void note_if_lost(storage::Log& created) const;
-  [[nodiscard]] runtime::task<void> set_aside(LogDir& directory, std::string name, const std::string& topic,
-                                              int32_t partition);
+  void mark_if_lost(storage::Log& created) const;
+  [[nodiscard]] runtime::task<void> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
+                                                    int32_t partition);
 
   // On shard 0. Chooses the directory for a new log, and removes the checkpoint entries of any earlier log with the
   // same name; otherwise the new log would inherit the old log start offset after a crash. Returns null if every
   // directory is offline.
-  [[nodiscard]] runtime::task<storage::log_result<LogDir*>> place(Replicas& replicas, const WantedLog& wanted);
+  [[nodiscard]] runtime::task<storage::log_result<LogDir*>> place_log(Replicas& replicas, const LogSpec& spec);
   // Removes the partitions that this node no longer hosts from the checkpoints.
-  [[nodiscard]] runtime::task<void> forget_deleted_partitions(Replicas& replicas);
-  [[nodiscard]] runtime::task<storage::log_result<>> forget_checkpoints(LogDir& directory, const WantedLog& wanted);
-  [[nodiscard]] LogDir* place_new(const WantedLog& wanted);
+  [[nodiscard]] runtime::task<void> prune_checkpoints(Replicas& replicas);
+  [[nodiscard]] runtime::task<storage::log_result<>> remove_checkpoint_entries(LogDir& directory, const LogSpec& spec);
+  [[nodiscard]] LogDir* choose_directory(const LogSpec& spec);
 
-  struct Deleted {
+  struct PendingDeletion {
     int64_t due_ms = 0;
     LogDir* directory = nullptr;
     std::string name;
   };
   // Returns null if the log's directory could not be renamed.
-  [[nodiscard]] runtime::task<std::optional<Deleted>> set_deleted_aside(storage::Log& log);
+  [[nodiscard]] runtime::task<std::optional<PendingDeletion>> rename_for_deletion(storage::Log& log);
 
   runtime::Environment& environment_;
   const metadata::NodeConfig& config_;
@@ -212,12 +212,12 @@ class DirectorySet {
   bool is_metadata_new_ = false;
   std::vector<std::string> new_directories_;
   std::vector<raft::FileToWrite> to_write_;  // written by format()
-  std::vector<std::string> made_;            // files and directories created by this startup, parents first
+  std::vector<std::string> created_paths_;   // files and directories created by this startup, parents first
   std::atomic<bool> loading_{true};
   // On shard 0.
-  std::vector<Deleted> deleted_;
+  std::vector<PendingDeletion> deleted_;
   std::map<std::pair<std::string, int32_t>, const LogDir*> preferred_;
-  runtime::Mutex checkpointing_;
+  runtime::Mutex checkpoint_mutex_;
 };
 
 }  // namespace moldau::replicas

@@ -16,23 +16,23 @@ class PartitionWatch {
   // Called on the partition's shard. Must not use the partition.
   virtual void fire() = 0;
   // Signals that the owner is no longer waiting, so partitions may drop the watch.
-  void abandon() { over_.store(true, std::memory_order_release); }
-  [[nodiscard]] bool is_over() const { return over_.load(std::memory_order_acquire); }
+  void cancel() { done_.store(true, std::memory_order_release); }
+  [[nodiscard]] bool is_done() const { return done_.load(std::memory_order_acquire); }
 
  protected:
-  std::atomic<bool> over_{false};
+  std::atomic<bool> done_{false};
 };
 
 // Wakes one task, once. Belongs to that task's shard; partitions on any shard may share it.
 class FetchWatch final : public PartitionWatch, public std::enable_shared_from_this<FetchWatch> {
  public:
-  explicit FetchWatch(runtime::Shard& home) : home_(home) {}
+  explicit FetchWatch(runtime::Shard& owner) : owner_(owner) {}
 
   // Wakes the fetch. Further calls do nothing. May be called from any shard.
   void fire() override {
-    if (over_.exchange(true, std::memory_order_acq_rel)) return;
-    if (runtime::Shard::current_or_null() == &home_) return wake();
-    home_.post([self = shared_from_this()] { self->wake(); });
+    if (done_.exchange(true, std::memory_order_acq_rel)) return;
+    if (runtime::Shard::current_or_null() == &owner_) return wake();
+    owner_.post([self = shared_from_this()] { self->wake(); });
   }
 
   // Returns when the watch has fired or the deadline has passed. Call it on the owning shard.
@@ -46,7 +46,7 @@ class FetchWatch final : public PartitionWatch, public std::enable_shared_from_t
     changed_.notify_all();
   }
 
-  runtime::Shard& home_;
+  runtime::Shard& owner_;
   bool woken_ = false;
   runtime::Signal changed_;
 };

@@ -18,7 +18,7 @@ using storage::log_result;
 
 namespace {
 
-constexpr int64_t throttle_pause_ms = 100;
+constexpr int64_t throttle_backoff_ms = 100;
 
 replication::LogView view_of(const storage::Log& log) {
   return {.start = log.log_start_offset(),
@@ -57,8 +57,8 @@ void FollowedPartitions::remove(const PartitionKey& key) {
   if (found == followers_.end()) return;
   Follower& follower = found->second;
   leave_session(follower);
-  follower.watch->abandon();
-  if (follower.pause != runtime::no_timer) shard_.shard.cancel(follower.pause);
+  follower.watch->cancel();
+  if (follower.back_off != runtime::no_timer) shard_.shard.cancel(follower.back_off);
   followers_.erase(found);
   has_removed_ = true;
   request_exchange();
@@ -69,7 +69,7 @@ FollowedPartitions::Follower* FollowedPartitions::find(const PartitionKey& key, 
   return found == followers_.end() || found->second.replica.leader_epoch() != epoch ? nullptr : &found->second;
 }
 
-task<void> FollowedPartitions::settle() { const runtime::Mutex::Held held = co_await working_.lock(); }
+task<void> FollowedPartitions::drain() { const runtime::Mutex::Guard lock = co_await log_mutex_.lock(); }
 
 void FollowedPartitions::stop() {
   request_exchange_ = nullptr;
@@ -80,10 +80,10 @@ void FollowedPartitions::stop() {
 
 void FollowedPartitions::Watch::fire() {
   is_armed = false;
-  if (!MOLDAU_MUTANT("follower-ignores-own-log")) owner.note_change(owner.followers_.at(key));
+  if (!MOLDAU_MUTANT("follower-ignores-own-log")) owner.mark_changed(owner.followers_.at(key));
 }
 
-void FollowedPartitions::note_change(Follower& follower) {
+void FollowedPartitions::mark_changed(Follower& follower) {
   if (!std::exchange(follower.is_changed, true)) changed_.push_back(follower.watch->key);
   request_exchange();
 }
@@ -92,17 +92,17 @@ void FollowedPartitions::request_exchange() {
   if (!std::exchange(expects_exchange_, true) && request_exchange_) request_exchange_(*this);
 }
 
-void FollowedPartitions::pause_until(Follower& follower, int64_t until_ms) {
-  if (follower.pause != runtime::no_timer) shard_.shard.cancel(follower.pause);
-  follower.pause = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
-    follower.pause = runtime::no_timer;
-    if (!MOLDAU_MUTANT("paused-follower-forgotten")) note_change(follower);
+void FollowedPartitions::back_off_until(Follower& follower, int64_t until_ms) {
+  if (follower.back_off != runtime::no_timer) shard_.shard.cancel(follower.back_off);
+  follower.back_off = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
+    follower.back_off = runtime::no_timer;
+    if (!MOLDAU_MUTANT("paused-follower-forgotten")) mark_changed(follower);
   });
 }
 
-void FollowedPartitions::pause(const PartitionKey& key, LeaderEpoch epoch, ErrorCode reason) {
+void FollowedPartitions::back_off(const PartitionKey& key, LeaderEpoch epoch, ErrorCode reason) {
   if (Follower* follower = find(key, epoch))
-    pause_until(*follower, follower->replica.back_off(reason, Shard::current().now_ms()).until_ms);
+    back_off_until(*follower, follower->replica.back_off(reason, Shard::current().now_ms()).until_ms);
 }
 
 // --- the exchange ---
@@ -110,14 +110,14 @@ void FollowedPartitions::pause(const PartitionKey& key, LeaderEpoch epoch, Error
 task<void> FollowedPartitions::exchange(FetchExchange& exchange) {
   expects_exchange_ = true;
   exchange_ = &exchange;
-  size_t taken = 0;
+  size_t processed = 0;
   for (const auto& [key, response] : exchange.responses) {
-    co_await take_partition(key, *response);
-    if (++taken % 64 == 0 && shard_.shard.is_turn_long()) co_await runtime::yield();
+    co_await process_partition_data(key, *response);
+    if (++processed % 64 == 0 && shard_.shard.is_turn_long()) co_await runtime::yield();
   }
   if (is_durable_ && !MOLDAU_MUTANT("follower-confirms-unflushed")) co_await make_durable(exchange);
-  while (!added_.empty()) co_await enter_added();
-  list_changes(exchange);
+  while (!added_.empty()) co_await activate_added();
+  collect_changes(exchange);
   exchange_ = nullptr;
   expects_exchange_ = false;
 }
@@ -134,39 +134,39 @@ task<void> FollowedPartitions::make_durable(const FetchExchange& exchange) {
 }
 
 // A write from the previous leader epoch may still be in progress. Wait for it before choosing the fetch offset.
-task<void> FollowedPartitions::enter_added() {
+task<void> FollowedPartitions::activate_added() {
   for (const auto& [key, epoch] : std::exchange(added_, {})) {
-    const runtime::Mutex::Held working = co_await working_.lock();
+    const runtime::Mutex::Guard lock = co_await log_mutex_.lock();
     const Follower* follower = find(key, epoch);
     if (follower == nullptr) continue;
     const std::shared_ptr<storage::Log> log = follower->partition->shared_log();
-    const runtime::Mutex::Held last_write = co_await log->hold_changes();
-    if (Follower* entered = find(key, epoch)) note_change(*entered);
+    const runtime::Mutex::Guard write_lock = co_await log->block_writes();
+    if (Follower* current = find(key, epoch)) mark_changed(*current);
   }
 }
 
 void FollowedPartitions::leave_session(Follower& follower) {
-  if (!std::exchange(follower.in_session, std::nullopt)) return;
+  if (!std::exchange(follower.session_position, std::nullopt)) return;
   --in_session_count_;
   forgotten_.push_back(follower.watch->key);
 }
 
-void FollowedPartitions::list_changes(FetchExchange& exchange) {
+void FollowedPartitions::collect_changes(FetchExchange& exchange) {
   if (exchange.is_full) {
     for (auto& [key, follower] : followers_) {
       leave_session(follower);
-      note_change(follower);
-      if (!exchange.failure.empty()) follower.partition->note_stall(exchange.failure, Shard::current().now_ms());
+      mark_changed(follower);
+      if (!exchange.failure.empty()) follower.partition->record_stall(exchange.failure, Shard::current().now_ms());
     }
     forgotten_.clear();
   }
   const size_t count = changed_.size();  // collect_change() may append entries for the next exchange
   for (size_t i = 0; i < count; ++i)
     if (const auto found = followers_.find(changed_[i]); found != followers_.end())
-      list_change(found->second, exchange);
+      collect_change(found->second, exchange);
   changed_.erase(changed_.begin(), changed_.begin() + static_cast<ptrdiff_t>(count));
   for (const PartitionKey& key : std::exchange(forgotten_, {}))
-    if (const auto found = followers_.find(key); found == followers_.end() || !found->second.in_session)
+    if (const auto found = followers_.find(key); found == followers_.end() || !found->second.session_position)
       exchange.forgotten.push_back(key);
   exchange.followed_count = followers_.size();
   exchange.in_session_count = in_session_count_;
@@ -175,37 +175,37 @@ void FollowedPartitions::list_changes(FetchExchange& exchange) {
 }
 
 // A partition that is backing off leaves the fetch session; otherwise the leader would keep resending the same records.
-void FollowedPartitions::list_change(Follower& follower, FetchExchange& exchange) {
+void FollowedPartitions::collect_change(Follower& follower, FetchExchange& exchange) {
   follower.is_changed = false;
   if (!std::exchange(follower.watch->is_armed, true)) follower.partition->add_watch(follower.watch, true);
   const bool is_throttled = follower.partition->is_throttled_as_follower() && !follower.is_caught_up;
   const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
-                         follower.partition->log().damage().needs_truncation();  // done by the ShardRepairer
-  if (must_wait && follower.pause == runtime::no_timer)
-    pause_until(follower, Shard::current().now_ms() + throttle_pause_ms);
-  if (follower.awaits_metadata || follower.pause != runtime::no_timer) return leave_session(follower);
-  if (is_throttled) note_change(follower);  // check again: other partitions may use up the quota
+                         follower.partition->log().corruption().needs_truncation();  // done by the ShardRepairer
+  if (must_wait && follower.back_off == runtime::no_timer)
+    back_off_until(follower, Shard::current().now_ms() + throttle_backoff_ms);
+  if (follower.awaits_metadata || follower.back_off != runtime::no_timer) return leave_session(follower);
+  if (is_throttled) mark_changed(follower);  // check again: other partitions may use up the quota
   const replication::FetchPosition position = follower.replica.next_fetch(view_of(follower.partition->log()));
-  if (follower.in_session == position) return;
-  if (!std::exchange(follower.in_session, position)) ++in_session_count_;
+  if (follower.session_position == position) return;
+  if (!std::exchange(follower.session_position, position)) ++in_session_count_;
   exchange.positions.emplace_back(follower.watch->key, position);
 }
 
 // --- responses ---
 
-task<void> FollowedPartitions::take_partition(PartitionKey key, const FetchResponse::PartitionData& response) {
-  const runtime::Mutex::Held working = co_await working_.lock();
+task<void> FollowedPartitions::process_partition_data(PartitionKey key, const FetchResponse::PartitionData& response) {
+  const runtime::Mutex::Guard lock = co_await log_mutex_.lock();
   auto found = followers_.find(key);
   if (found == followers_.end()) co_return;
   const std::shared_ptr<Partition> partition = found->second.partition;
-  const runtime::Mutex::Held same_log = co_await partition->hold_appends();  // keeps a move from swapping the log
+  const runtime::Mutex::Guard append_lock = co_await partition->lock_appends();  // keeps a move from swapping the log
   found = followers_.find(key);
-  if (found == followers_.end() || found->second.partition != partition || !found->second.in_session) co_return;
+  if (found == followers_.end() || found->second.partition != partition || !found->second.session_position) co_return;
   Follower& follower = found->second;
-  note_change(follower);
+  mark_changed(follower);
   const ByteView records = response.records.bytes;
-  if (follower.partition->log().damage().needs_truncation()) co_return;
-  replication::FetchAnswer fetched{.asked = *follower.in_session,
+  if (follower.partition->log().corruption().needs_truncation()) co_return;
+  replication::FetchResult fetched{.position = *follower.session_position,
                                    .error = response.error_code,
                                    .high_watermark = Offset(response.high_watermark),
                                    .log_start = Offset(response.log_start_offset)};
@@ -214,20 +214,20 @@ task<void> FollowedPartitions::take_partition(PartitionKey key, const FetchRespo
         EpochEnd{LeaderEpoch(response.diverging_epoch.epoch), Offset(response.diverging_epoch.end_offset)};
   if (records.size() >= sizeof(int64_t)) fetched.first_batch = Offset(load_be<int64_t>(records.data()));
   const LeaderEpoch epoch = follower.replica.leader_epoch();
-  const Step step = follower.replica.on_answer(fetched, view_of(partition->log()), Shard::current().now_ms());
+  const Step step = follower.replica.on_response(fetched, view_of(partition->log()), Shard::current().now_ms());
   if (partition->is_throttled_as_follower())
     shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
   if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(follower, records)) {
-    co_return partition->log().note_damage(
+    co_return partition->log().record_corruption(
         {.from = Offset(0)},
         "the leader has compacted records that this replica lacks, and may have removed tombstones or transaction "
         "markers among them (delete.retention.ms)");
   }
   co_await do_step(key, partition, epoch, step, records);
-  if (Follower* same = find(key, epoch))
-    same->is_caught_up =
+  if (Follower* current = find(key, epoch))
+    current->is_caught_up =
         response.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;
-  if (std::holds_alternative<replication::Append>(step)) co_await note_caught_up(key, partition, epoch);
+  if (std::holds_alternative<replication::Append>(step)) co_await on_caught_up(key, partition, epoch);
 }
 
 // Any tombstone or transaction marker missing from this log was written after the replica was last caught up, and the
@@ -237,30 +237,29 @@ bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView reco
   storage::Log& log = follower.partition->log();
   if (!log.config().is_compacted || MOLDAU_MUTANT("missed-tombstones-ignored")) return false;
   if (log.log_start_offset() == log.log_end_offset()) {
-    log.note_caught_up();
-    follower.is_from_start = true;
+    log.mark_caught_up();
+    follower.started_empty = true;
   }
   // A replica that started empty is exempt: it must be able to catch up even if that exceeds delete.retention.ms.
-  return !log.was_recently_caught_up() && !follower.is_from_start && has_gaps(records, log.log_end_offset());
+  return !log.was_recently_caught_up() && !follower.started_empty && has_gaps(records, log.log_end_offset());
 }
 
-task<void> FollowedPartitions::note_caught_up(PartitionKey key, std::shared_ptr<Partition> partition,
-                                              LeaderEpoch epoch) {
+task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch) {
   Follower* follower = find(key, epoch);
   if (follower == nullptr || !follower->is_caught_up) co_return;
-  follower->is_from_start = false;
-  partition->log().note_caught_up();
-  if (!partition->log().damage().is_incomplete) co_return;
+  follower->started_empty = false;
+  partition->log().mark_caught_up();
+  if (!partition->log().corruption().is_incomplete) co_return;
   // A new leader's high watermark may be stale. Its log contains all committed records, so use its log end offset.
   if (!follower->complete_at) {
     const std::optional<Offset> end = co_await leader_offset(*partition, storage::latest_timestamp);
     if (follower = find(key, epoch); follower == nullptr) co_return;
     follower->complete_at = end;
-    if (!end) co_return pause(key, epoch, ErrorCode::offset_not_available);
+    if (!end) co_return back_off(key, epoch, ErrorCode::offset_not_available);
   }
   if (partition->log().log_end_offset() < *follower->complete_at) co_return;
   follower->complete_at.reset();
-  partition->log().note_complete();
+  partition->log().mark_complete();
   log_info("{}-{}: caught up with node {} after log corruption", partition->topic(), partition->index(), leader_);
 }
 
@@ -273,52 +272,54 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
     done = co_await truncate(*partition, epoch, *truncate_step);
   } else if (const auto* full = std::get_if<replication::TruncateFully>(&step)) {
     log_warning("{}-{}: the log on the leader, node {}, starts at offset {}; truncating fully and fetching from there",
-                partition->topic(), partition->index(), leader_, full->at);
-    const runtime::Mutex::Held truncating = co_await partition->begin_truncation();
-    done = co_await partition->shared_log()->truncate_fully_and_start_at(full->at, epoch);
-  } else if (std::holds_alternative<replication::AskForOffsets>(step)) {
-    co_await ask_for_offsets(key, partition, epoch);
-  } else if (const auto* pause_step = std::get_if<replication::BackOff>(&step)) {
-    if (Follower* follower = find(key, epoch)) pause_until(*follower, pause_step->until_ms);
-    partition->note_stall(fmt::format("the leader returned \"{}\" for offset {}",
-                                      protocol::error_message(pause_step->reason), partition->log().log_end_offset()),
-                          Shard::current().now_ms());
-    if (pause_step->reason == ErrorCode::offset_moved_to_tiered_storage)
+                partition->topic(), partition->index(), leader_, full->start_offset);
+    const runtime::Mutex::Guard truncation_lock = co_await partition->begin_truncation();
+    done = co_await partition->shared_log()->truncate_fully_and_start_at(full->start_offset, epoch);
+  } else if (std::holds_alternative<replication::ListLeaderOffsets>(step)) {
+    co_await fetch_leader_offsets(key, partition, epoch);
+  } else if (const auto* backoff_step = std::get_if<replication::BackOff>(&step)) {
+    if (Follower* follower = find(key, epoch)) back_off_until(*follower, backoff_step->until_ms);
+    partition->record_stall(
+        fmt::format("the leader returned \"{}\" for offset {}", protocol::error_message(backoff_step->reason),
+                    partition->log().log_end_offset()),
+        Shard::current().now_ms());
+    if (backoff_step->reason == ErrorCode::offset_moved_to_tiered_storage)
       log_error("cannot replicate {}-{}: its leader has moved records to tiered storage, which is not supported",
                 partition->topic(), partition->index());
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
   // The log rejects writes from a stale leader epoch. In that case this Follower has been replaced or removed.
-  if (done && std::holds_alternative<replication::Append>(step)) partition->end_stall();
+  if (done && std::holds_alternative<replication::Append>(step)) partition->clear_stall();
   if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
-  partition->note_stall(done.error().message, Shard::current().now_ms());
+  partition->record_stall(done.error().message, Shard::current().now_ms());
   Follower* follower = find(key, epoch);
-  const bool is_known = !partition->log().health()->has_room();  // a full directory is reported once, not per partition
-  if (follower != nullptr && !is_known &&
-      std::exchange(follower->last_problem, done.error().message) != done.error().message)
+  const bool is_disk_full =
+      !partition->log().health()->has_free_space();  // a full directory is reported once, not per partition
+  if (follower != nullptr && !is_disk_full &&
+      std::exchange(follower->last_error, done.error().message) != done.error().message)
     log_error("cannot replicate {}-{} from node {}; retrying: {}", partition->topic(), partition->index(), leader_,
               done.error().message);
-  pause(key, epoch, done.error().code);
+  back_off(key, epoch, done.error().code);
 }
 
 task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch epoch, const replication::Append& step,
                                               ByteView records) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
-  MOLDAU_ASSERT_MSG(!log->damage().needs_truncation(), "a corrupt log must not acknowledge records to its leader");
+  MOLDAU_ASSERT_MSG(!log->corruption().needs_truncation(), "a corrupt log must not acknowledge records to its leader");
   if (step.truncate_fully_at) {
-    const runtime::Mutex::Held truncating = co_await partition.begin_truncation();
+    const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
     MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.truncate_fully_at, epoch));
   }
   if (!records.empty()) {
     // The last free disk space is reserved for the metadata log and for group and transaction state.
     if (!protocol::is_internal_topic(partition.topic()) &&
-        !log->health()->take_room(static_cast<int64_t>(records.size())))
+        !log->health()->try_reserve_space(static_cast<int64_t>(records.size())))
       co_return fail(log->health()->full_error());
     MOLDAU_CO_TRY(const storage::AppendInfo info, co_await log->append_as_follower(records, epoch));
     bytes_in_->add(info.size_bytes);
   }
-  partition.followed(step.high_watermark(view_of(*log)));
+  partition.update_follower_high_watermark(step.high_watermark(view_of(*log)));
   const Offset start = std::min(step.leader_log_start, log->high_watermark());
   if (start > log->log_start_offset()) MOLDAU_CO_CHECK(co_await log->delete_records_before(start));
   co_return log_result<>{};
@@ -329,13 +330,13 @@ task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch 
 bool FollowedPartitions::is_known_committed(const Partition& partition, Offset offset) const {
   const storage::Log& log = *partition.shared_log();
   const metadata::Topic* topic = shard_.image->find_topic(partition.topic_id());
-  const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(partition.index());
-  if (described == nullptr || offset >= log.high_watermark() || log.high_watermark() == log.log_start_offset() ||
+  const metadata::Partition* registration = topic == nullptr ? nullptr : topic->find(partition.index());
+  if (registration == nullptr || offset >= log.high_watermark() || log.high_watermark() == log.log_start_offset() ||
       shard_.image->feature_level(metadata::eligible_leader_replicas_feature) < 1)
     return false;
-  const LeaderEpoch written_in = log.leader_epochs().epoch_of(log.high_watermark() - 1).value_or(no_leader_epoch);
-  return described->is_eligible(shard_.replicas.config.node_id.value()) ||
-         written_in.value() >= described->clean_since.leader_epoch;
+  const LeaderEpoch record_epoch = log.leader_epochs().epoch_of(log.high_watermark() - 1).value_or(no_leader_epoch);
+  return registration->is_eligible(shard_.replicas.config.node_id.value()) ||
+         record_epoch.value() >= registration->clean_since.leader_epoch;
 }
 
 task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoch epoch,
@@ -372,7 +373,7 @@ task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoc
         .shared_counter("moldau_truncated_records_total", "Records truncated because a new leader did not have them.",
                         {{"topic", partition.topic()}})
         ->add(static_cast<uint64_t>(lost));
-  const runtime::Mutex::Held truncating = co_await partition.begin_truncation();
+  const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
   const auto truncated = co_await log->truncate_to(step.to, epoch);
   if (!truncated) co_return fail(truncated.error());
   co_return log_result<>{};
@@ -385,20 +386,20 @@ task<std::optional<Offset>> FollowedPartitions::leader_offset(const Partition& p
   request.replica_id = shard_.replicas.config.node_id.value();
   auto& topic = request.topics.emplace_back();
   topic.name = partition.topic();
-  auto& asked = topic.partitions.emplace_back();
-  asked.partition_index = partition.index();
-  asked.current_leader_epoch = partition.leader_epoch();
-  asked.timestamp = timestamp;
+  auto& partition_request = topic.partitions.emplace_back();
+  partition_request.partition_index = partition.index();
+  partition_request.current_leader_epoch = partition.leader_epoch();
+  partition_request.timestamp = timestamp;
   return exchange_->list_offset(std::move(request));
 }
 
-task<void> FollowedPartitions::ask_for_offsets(PartitionKey key, std::shared_ptr<Partition> partition,
-                                               LeaderEpoch epoch) {
+task<void> FollowedPartitions::fetch_leader_offsets(PartitionKey key, std::shared_ptr<Partition> partition,
+                                                    LeaderEpoch epoch) {
   const auto start = co_await leader_offset(*partition, storage::earliest_timestamp);
   const auto end = start ? co_await leader_offset(*partition, storage::latest_timestamp) : std::nullopt;
   Follower* follower = find(key, epoch);
   if (follower == nullptr) co_return;
-  if (!end) co_return pause(key, epoch, ErrorCode::offset_out_of_range);
+  if (!end) co_return back_off(key, epoch, ErrorCode::offset_out_of_range);
   const Step step =
       follower->replica.on_leader_offsets(*start, *end, view_of(partition->log()), Shard::current().now_ms());
   co_await do_step(key, std::move(partition), epoch, step, {});

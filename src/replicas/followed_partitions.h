@@ -52,7 +52,7 @@ class FollowedPartitions {
   void add(Partition& partition);
   void remove(const PartitionKey& key);
   // Returns once no operation on a removed partition is in progress.
-  [[nodiscard]] runtime::task<void> settle();
+  [[nodiscard]] runtime::task<void> drain();
   // Removes all partitions, and requests no further exchange.
   void stop();
   // Calls must not overlap.
@@ -61,7 +61,7 @@ class FollowedPartitions {
  private:
   // Reports log changes made outside of replication, such as retention and repair.
   struct Watch final : PartitionWatch {
-    Watch(FollowedPartitions& of, PartitionKey partition) : owner(of), key(partition) {}
+    Watch(FollowedPartitions& partitions, PartitionKey partition) : owner(partitions), key(partition) {}
     void fire() override;
     FollowedPartitions& owner;
     PartitionKey key;
@@ -71,27 +71,27 @@ class FollowedPartitions {
     std::shared_ptr<Partition> partition;
     replication::FollowerReplica replica;
     std::shared_ptr<Watch> watch;
-    runtime::TimerId pause = runtime::no_timer;  // set while backing off
-    bool is_changed = false;                     // listed in `changed_`
+    runtime::TimerId back_off = runtime::no_timer;  // set while backing off
+    bool is_changed = false;                        // listed in `changed_`
     bool awaits_metadata = false;
     bool is_caught_up = false;          // had reached the leader's high watermark at the last response
     std::optional<Offset> complete_at;  // the leader's log end offset, which an incomplete log must reach
-    bool is_from_start = false;         // the log was empty, and has not caught up since
-    std::string last_problem;           // last local log error; logged only once
-    std::optional<replication::FetchPosition> in_session;  // position in the fetch session; null if not in it
+    bool started_empty = false;         // the log was empty, and has not caught up since
+    std::string last_error;             // last local log error; logged only once
+    std::optional<replication::FetchPosition> session_position;  // position in the fetch session; null if not in it
   };
 
   [[nodiscard]] Follower* find(const PartitionKey& key, LeaderEpoch epoch);
-  void note_change(Follower& follower);
+  void mark_changed(Follower& follower);
   void request_exchange();
-  void pause_until(Follower& follower, int64_t until_ms);
-  void pause(const PartitionKey& key, LeaderEpoch epoch, protocol::ErrorCode reason);
-  runtime::task<void> enter_added();
+  void back_off_until(Follower& follower, int64_t until_ms);
+  void back_off(const PartitionKey& key, LeaderEpoch epoch, protocol::ErrorCode reason);
+  runtime::task<void> activate_added();
   void leave_session(Follower& follower);
-  void list_changes(FetchExchange& exchange);
-  void list_change(Follower& follower, FetchExchange& exchange);
+  void collect_changes(FetchExchange& exchange);
+  void collect_change(Follower& follower, FetchExchange& exchange);
   runtime::task<void> make_durable(const FetchExchange& exchange);
-  runtime::task<void> take_partition(PartitionKey key, const protocol::FetchResponse::PartitionData& response);
+  runtime::task<void> process_partition_data(PartitionKey key, const protocol::FetchResponse::PartitionData& response);
   runtime::task<void> do_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
                               replication::Step step, ByteView records);
   [[nodiscard]] runtime::task<storage::log_result<>> append(Partition& partition, LeaderEpoch epoch,
@@ -100,8 +100,8 @@ class FollowedPartitions {
                                                               const replication::Truncate& step);
   [[nodiscard]] bool is_known_committed(const Partition& partition, Offset offset) const;
   [[nodiscard]] bool has_missed_compaction(Follower& follower, ByteView records) const;
-  runtime::task<void> note_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
-  runtime::task<void> ask_for_offsets(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
+  runtime::task<void> on_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
+  runtime::task<void> fetch_leader_offsets(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
   [[nodiscard]] runtime::task<std::optional<Offset>> leader_offset(const Partition& partition, int64_t timestamp);
 
   ReplicaShard& shard_;
@@ -117,7 +117,7 @@ class FollowedPartitions {
   bool expects_exchange_ = false;            // an exchange is requested or in progress
   const FetchExchange* exchange_ = nullptr;  // in progress
   std::shared_ptr<Counter> bytes_in_;
-  runtime::Mutex working_;  // held while a partition's log is used
+  runtime::Mutex log_mutex_;  // held while a partition's log is used
 };
 
 }  // namespace moldau::replicas

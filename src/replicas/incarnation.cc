@@ -14,7 +14,7 @@ bool is_marked(const metadata::Broker* last) {
   return (last->incarnation_id.least_significant & mark_mask) == mark;
 }
 
-Uuid mark_if_due(Uuid incarnation_id, const metadata::Broker* last, const DirectorySet& directories) {
+Uuid mark_if_trusted(Uuid incarnation_id, const metadata::Broker* last, const DirectorySet& directories) {
   const auto is_sealed_by_last_run = [last](const auto& directory) {
     return last == nullptr ? directory->files->found().empty() : directory->files->seal().broker_epoch == last->epoch;
   };

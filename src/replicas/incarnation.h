@@ -13,6 +13,6 @@ namespace moldau::replicas {
 // `last`: this broker's registration in the metadata; null if there is none.
 [[nodiscard]] bool is_marked(const metadata::Broker* last);
 // Returns the random `incarnation_id`, marked if the manifests are valid. Call it before DirectorySet::begin_run().
-[[nodiscard]] Uuid mark_if_due(Uuid incarnation_id, const metadata::Broker* last, const DirectorySet& directories);
+[[nodiscard]] Uuid mark_if_trusted(Uuid incarnation_id, const metadata::Broker* last, const DirectorySet& directories);
 
 }  // namespace moldau::replicas

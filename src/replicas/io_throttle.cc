@@ -5,7 +5,7 @@
 namespace moldau::replicas {
 
 void IoThrottle::set_bytes_per_second(double rate) {
-  if (bytes_per_second_.exchange(rate) != rate) taken_until_us_ = 0;
+  if (bytes_per_second_.exchange(rate) != rate) reserved_until_us_ = 0;
 }
 
 static bool is_limit(double rate) { return rate > 0 && rate <= 1e15; }
@@ -16,17 +16,17 @@ static int64_t cost_us(uint64_t bytes, double rate) {
 }
 
 void IoThrottle::refund(uint64_t bytes) {
-  if (const double rate = bytes_per_second_; is_limit(rate)) taken_until_us_ -= cost_us(bytes, rate);
+  if (const double rate = bytes_per_second_; is_limit(rate)) reserved_until_us_ -= cost_us(bytes, rate);
 }
 
-int64_t IoThrottle::take(uint64_t bytes, int64_t now_us) {
-  int64_t before_us = taken_until_us_;
+int64_t IoThrottle::acquire(uint64_t bytes, int64_t now_us) {
+  int64_t before_us = reserved_until_us_;
   int64_t until_us = 0;
   do {
     const double rate = bytes_per_second_;  // reload, because a rate change also fails the compare-exchange
     if (!is_limit(rate)) return now_us;
     until_us = std::max(before_us, now_us) + cost_us(bytes, rate);
-  } while (!taken_until_us_.compare_exchange_weak(before_us, until_us));
+  } while (!reserved_until_us_.compare_exchange_weak(before_us, until_us));
   return until_us;
 }
 

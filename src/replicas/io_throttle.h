@@ -17,23 +17,23 @@ class IoThrottle {
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_.load(std::memory_order_relaxed); }
 
   // Returns the time at which these and all previously acquired bytes fit the rate, or `now_us` if there is no limit.
-  [[nodiscard]] int64_t take(uint64_t bytes, int64_t now_us);
+  [[nodiscard]] int64_t acquire(uint64_t bytes, int64_t now_us);
   // Undoes acquire() for bytes that were not actually transferred.
   void refund(uint64_t bytes);
 
   // The throttle delay incurred by an I/O.
-  struct Pause {
+  struct Delay {
     double bytes_per_second = 0;
     int64_t until_us = 0;
   };
-  [[nodiscard]] Pause pause_for(uint64_t bytes, int64_t now_us) { return {bytes_per_second(), take(bytes, now_us)}; }
-  [[nodiscard]] bool is_over(const Pause& pause, int64_t now_us) const {
-    return now_us >= pause.until_us || pause.bytes_per_second != bytes_per_second();
+  [[nodiscard]] Delay delay_for(uint64_t bytes, int64_t now_us) { return {bytes_per_second(), acquire(bytes, now_us)}; }
+  [[nodiscard]] bool has_elapsed(const Delay& delay, int64_t now_us) const {
+    return now_us >= delay.until_us || delay.bytes_per_second != bytes_per_second();
   }
 
  private:
   std::atomic<double> bytes_per_second_{0};
-  std::atomic<int64_t> taken_until_us_{0};
+  std::atomic<int64_t> reserved_until_us_{0};
 };
 
 }  // namespace moldau::replicas

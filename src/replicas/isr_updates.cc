@@ -21,10 +21,10 @@ IsrUpdates::IsrUpdates(Replicas& replicas, quorum::ControllerChannel& controller
         return std::make_unique<runtime::PeriodicWork>();
       }) {
   for (const auto& shard : replicas.shards)
-    shard->leadership.propose_isr = [this, home = shard.get()](const Partition& partition,
-                                                               replication::IsrProposal proposal) {
-      replicas_.first_shard().shard.post([this, home, key = PartitionKey{partition.topic_id(), partition.index()},
-                                          sent = std::move(proposal)] { propose(*home, key, sent); });
+    shard->leadership.propose_isr = [this, owner = shard.get()](const Partition& partition,
+                                                                replication::IsrProposal proposal) {
+      replicas_.first_shard().shard.post([this, owner, key = PartitionKey{partition.topic_id(), partition.index()},
+                                          sent = std::move(proposal)] { propose(*owner, key, sent); });
     };
 }
 IsrUpdates::~IsrUpdates() = default;
@@ -42,21 +42,21 @@ task<void> IsrUpdates::start() {
 task<void> IsrUpdates::stop() {
   co_await checks_.on_all([](runtime::PeriodicWork& checks) { return checks.stop(); });
   stopping_ = true;
-  stop_asked_.notify_all();
+  stop_requested_.notify_all();
   co_await background_.join();
 }
 
-void IsrUpdates::propose(ReplicaShard& home, PartitionKey key, replication::IsrProposal proposal) {
+void IsrUpdates::propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal) {
   if (stopping_) return;
-  waiting_.insert_or_assign(key, Proposed{&home, std::move(proposal)});
+  unsent_.insert_or_assign(key, PendingProposal{&owner, std::move(proposal)});
   if (!std::exchange(is_sending_, true)) background_.spawn(send_all());
 }
 
 task<void> IsrUpdates::send_all() {
-  while (!stopping_ && !waiting_.empty()) {
-    const Proposals proposals = std::exchange(waiting_, {});
+  while (!stopping_ && !unsent_.empty()) {
+    const Proposals proposals = std::exchange(unsent_, {});
     if (co_await send(proposals) || stopping_) continue;
-    (void)co_await stop_asked_.wait_until(runtime::Shard::current().now_us() + isr_update_retry_ms * 1000);
+    (void)co_await stop_requested_.wait_until(runtime::Shard::current().now_us() + isr_update_retry_ms * 1000);
   }
   is_sending_ = false;
 }
@@ -67,12 +67,12 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
   request.broker_id = replicas_.config.node_id.value();
   request.broker_epoch = replicas_.broker_epoch;
   std::map<Uuid, AlterPartitionRequest::TopicData> topics;
-  for (const auto& [key, proposed] : proposals) {
+  for (const auto& [key, pending] : proposals) {
     auto& partition = topics[key.topic_id].partitions.emplace_back();
     partition.partition_index = key.partition;
-    partition.leader_epoch = proposed.proposal.leader_epoch.value();
-    partition.partition_epoch = proposed.proposal.partition_epoch;
-    for (const auto& member : proposed.proposal.isr) {
+    partition.leader_epoch = pending.proposal.leader_epoch.value();
+    partition.partition_epoch = pending.proposal.partition_epoch;
+    for (const auto& member : pending.proposal.isr) {
       partition.new_isr.push_back(member.broker);
       // KIP-903: the broker epoch lets the controller reject a replica that has restarted, possibly with an empty disk,
       // since it caught up.
@@ -86,8 +86,8 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
     topic.topic_id = topic_id;
     request.topics.push_back(std::move(topic));
   }
-  const AlterPartitionResponse response = co_await controller_.ask(security::Authorized::as_node(), std::move(request),
-                                                                   AlterPartitionRequest::valid_versions.max);
+  const AlterPartitionResponse response = co_await controller_.send(security::Authorized::as_node(), std::move(request),
+                                                                    AlterPartitionRequest::valid_versions.max);
   if (response.error_code != ErrorCode::none)
     log_warning("AlterPartition request to update the ISR failed: {}", protocol::error_message(response.error_code));
   std::unordered_map<PartitionKey, const AlterPartitionResponse::PartitionData*, PartitionKeyHash> results;
@@ -95,20 +95,21 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
     for (const auto& partition : topic.partitions) results[{topic.topic_id, partition.partition_index}] = &partition;
   AlterPartitionResponse::PartitionData missing;
   missing.error_code = response.error_code == ErrorCode::none ? ErrorCode::request_timed_out : response.error_code;
-  for (const auto& [key, proposed] : proposals) answer(key, proposed, results.contains(key) ? *results[key] : missing);
+  for (const auto& [key, pending] : proposals)
+    deliver_result(key, pending, results.contains(key) ? *results[key] : missing);
   co_return response.error_code == ErrorCode::none;
 }
 
-void IsrUpdates::answer(const PartitionKey& key, const Proposed& proposed,
-                        const AlterPartitionResponse::PartitionData& found) {
-  proposed.home->shard.post([key, home = proposed.home, proposal = proposed.proposal, found] {
-    Partition* partition = home->find(key.topic_id, key.partition);
+void IsrUpdates::deliver_result(const PartitionKey& key, const PendingProposal& pending,
+                                const AlterPartitionResponse::PartitionData& partition_response) {
+  pending.owner->shard.post([key, owner = pending.owner, proposal = pending.proposal, partition_response] {
+    Partition* partition = owner->find(key.topic_id, key.partition);
     if (partition == nullptr) return;
-    partition->isr_answered(proposal, {.error = found.error_code,
-                                       .leader_epoch = LeaderEpoch(found.leader_epoch),
-                                       .partition_epoch = found.partition_epoch,
-                                       .isr = found.isr,
-                                       .is_recovering = found.leader_recovery_state != 0});
+    partition->on_isr_result(proposal, {.error = partition_response.error_code,
+                                        .leader_epoch = LeaderEpoch(partition_response.leader_epoch),
+                                        .partition_epoch = partition_response.partition_epoch,
+                                        .isr = partition_response.isr,
+                                        .is_recovering = partition_response.leader_recovery_state != 0});
   });
 }
 

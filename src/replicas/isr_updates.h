@@ -25,24 +25,24 @@ class IsrUpdates {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  struct Proposed {
-    ReplicaShard* home = nullptr;
+  struct PendingProposal {
+    ReplicaShard* owner = nullptr;
     replication::IsrProposal proposal;
   };
-  using Proposals = std::unordered_map<PartitionKey, Proposed, PartitionKeyHash>;
+  using Proposals = std::unordered_map<PartitionKey, PendingProposal, PartitionKeyHash>;
 
-  void propose(ReplicaShard& home, PartitionKey key, replication::IsrProposal proposal);
+  void propose(ReplicaShard& owner, PartitionKey key, replication::IsrProposal proposal);
   runtime::task<void> send_all();
   [[nodiscard]] runtime::task<bool> send(const Proposals& proposals);
-  static void answer(const PartitionKey& key, const Proposed& proposed,
-                     const protocol::AlterPartitionResponse::PartitionData& found);
+  static void deliver_result(const PartitionKey& key, const PendingProposal& pending,
+                             const protocol::AlterPartitionResponse::PartitionData& partition_response);
 
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;
-  Proposals waiting_;
+  Proposals unsent_;
   bool is_sending_ = false;
   bool stopping_ = false;
-  runtime::Signal stop_asked_;
+  runtime::Signal stop_requested_;
   runtime::Scope background_;
   runtime::PerShard<runtime::PeriodicWork> checks_;
 };

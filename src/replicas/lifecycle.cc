@@ -13,32 +13,34 @@ using protocol::BrokerHeartbeatResponse;
 using protocol::BrokerRegistrationRequest;
 using protocol::ErrorCode;
 using runtime::task;
-using Done = result<void, std::string>;
+using LifecycleResult = result<void, std::string>;
 
 static constexpr int64_t registration_retry_ms = 200;
 static constexpr int64_t unfencing_interval_ms = 10;
-static constexpr int64_t leaving_interval_ms = 50;
+static constexpr int64_t shutdown_retry_ms = 50;
 static constexpr int64_t unfencing_timeout_ms = 60'000;
-static constexpr int64_t leaving_timeout_ms = 60'000;  // if the controller responds
-static constexpr int64_t silence_ms = 15'000;          // shut down anyway if no controller responds
+static constexpr int64_t shutdown_timeout_ms = 60'000;    // if the controller responds
+static constexpr int64_t controller_timeout_ms = 15'000;  // shut down anyway if no controller responds
 
 static int64_t deadline_in(int64_t ms) { return runtime::Shard::current().now_us() + ms * 1000; }
-static bool is_over(int64_t deadline_us) { return runtime::Shard::current().now_us() >= deadline_us; }
+static bool is_past_deadline(int64_t deadline_us) { return runtime::Shard::current().now_us() >= deadline_us; }
 
 // --- heartbeats ---
 
-bool Lifecycle::can_give_way() const {
+bool Lifecycle::should_fence_for_full_disk() const {
   const auto is_full = [](const auto& directory) {
-    return !directory->is_offline() && !directory->files->health()->has_room();
+    return !directory->is_offline() && !directory->files->health()->has_free_space();
   };
   if (std::ranges::none_of(replicas_.directories->directories(), is_full)) return false;
   const int32_t self = replicas_.config.node_id.value();
   const metadata::MetadataImage& image = *replicas_.first_shard().image;
-  const auto is_another = [&](const auto& entry) { return entry.first != self && image.is_active(entry.first); };
+  const auto is_other_active_broker = [&](const auto& entry) {
+    return entry.first != self && image.is_active(entry.first);
+  };
   const auto needs_this_broker = [self](const metadata::Partition& partition) {
     return partition.isr.size() == 1 && partition.isr.front() == self;
   };
-  return std::ranges::any_of(image.brokers, is_another) &&
+  return std::ranges::any_of(image.brokers, is_other_active_broker) &&
          std::ranges::none_of(image.topics_by_id, [&](const auto& entry) {
            return std::ranges::any_of(entry.second->partitions, needs_this_broker);
          });
@@ -60,7 +62,7 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   for (const auto& directory : replicas_.directories->directories())
     if (directory->is_cordoned && !directory->id.is_reserved_directory()) cordoned.push_back(directory->id);
   // With a full disk, produce requests would fail where this broker is the leader and stall where it is a follower.
-  request.want_fence |= can_give_way();
+  request.want_fence |= should_fence_for_full_disk();
   const metadata::Broker* self = replicas_.self();
   if (self != nullptr && image->metadata_version().has_cordoned_log_dirs() &&
       cordoned != self->cordoned_log_dirs.value_or(std::vector<Uuid>{}))
@@ -69,13 +71,13 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
 }
 
 task<BrokerHeartbeatResponse> Lifecycle::send(BrokerHeartbeatRequest request) {
-  return controller_.ask(security::Authorized::as_node(), std::move(request),
-                         BrokerHeartbeatRequest::valid_versions.max);
+  return controller_.send(security::Authorized::as_node(), std::move(request),
+                          BrokerHeartbeatRequest::valid_versions.max);
 }
 
-task<void> Lifecycle::beat() {
+task<void> Lifecycle::send_periodic_heartbeat() {
   const BrokerHeartbeatResponse response = co_await send(heartbeat());
-  cut_off_from_ = response.cut_off_from;
+  isolated_from_ = response.cut_off_from;
   if (std::exchange(last_error_, response.error_code) == response.error_code) co_return;
   if (response.error_code == ErrorCode::stale_broker_epoch)
     log_error(
@@ -90,7 +92,7 @@ task<void> Lifecycle::beat() {
 
 // --- registration ---
 
-Done Lifecycle::explain_refusal(ErrorCode error) const {
+LifecycleResult Lifecycle::registration_result(ErrorCode error) const {
   const int32_t id = replicas_.config.node_id.value();
   switch (error) {
     case ErrorCode::none:
@@ -122,41 +124,43 @@ Done Lifecycle::explain_refusal(ErrorCode error) const {
   }
 }
 
-task<Done> Lifecycle::register_broker(BrokerRegistrationRequest request) {
+task<LifecycleResult> Lifecycle::register_broker(BrokerRegistrationRequest request) {
   const metadata::QuorumConfig& config = replicas_.config.quorum;
   const int64_t deadline_us = deadline_in(config.initial_broker_registration_timeout_ms);
-  bool was_told = false;
+  bool has_warned = false;
   while (true) {
-    const auto response = co_await controller_.ask(security::Authorized::as_node(), request,
-                                                   BrokerRegistrationRequest::valid_versions.max);
+    const auto response = co_await controller_.send(security::Authorized::as_node(), request,
+                                                    BrokerRegistrationRequest::valid_versions.max);
     const ErrorCode error = response.error_code;
-    const bool may_pass = error == ErrorCode::duplicate_broker_registration || error == ErrorCode::request_timed_out;
-    if (!may_pass || is_over(deadline_us) || replicas_.is_stopping) {
-      MOLDAU_CO_CHECK(explain_refusal(error));
+    const bool is_retriable =
+        error == ErrorCode::duplicate_broker_registration || error == ErrorCode::request_timed_out;
+    if (!is_retriable || is_past_deadline(deadline_us) || replicas_.is_stopping) {
+      MOLDAU_CO_CHECK(registration_result(error));
       replicas_.broker_epoch = response.broker_epoch;
       break;
     }
-    if (error == ErrorCode::duplicate_broker_registration && !std::exchange(was_told, true))
+    if (error == ErrorCode::duplicate_broker_registration && !std::exchange(has_warned, true))
       log_warning(
           "node.id={} is in use: the controller still has an active session for that broker. If it was this node's "
           "previous process, the session will expire soon; otherwise give each node a unique node.id",
           replicas_.config.node_id);
     co_await runtime::sleep_ms(registration_retry_ms);
   }
-  heartbeats_.every(config.broker_heartbeat_interval_ms, [this] { return beat(); });
-  co_return Done{};
+  heartbeats_.every(config.broker_heartbeat_interval_ms, [this] { return send_periodic_heartbeat(); });
+  co_return LifecycleResult{};
 }
 
-task<Done> Lifecycle::unfence() {
+task<LifecycleResult> Lifecycle::unfence() {
   wants_fence_ = false;
   const int64_t deadline_us = deadline_in(unfencing_timeout_ms);
   while (true) {
     BrokerHeartbeatRequest request = heartbeat();
     request.want_fence = false;  // a full directory does not keep the node from starting
     const BrokerHeartbeatResponse response = co_await send(std::move(request));
-    if (response.error_code == ErrorCode::none && !response.is_fenced) co_return Done{};
-    const bool may_pass = response.error_code == ErrorCode::none || response.error_code == ErrorCode::request_timed_out;
-    if (!may_pass || is_over(deadline_us) || replicas_.is_stopping)
+    if (response.error_code == ErrorCode::none && !response.is_fenced) co_return LifecycleResult{};
+    const bool is_retriable =
+        response.error_code == ErrorCode::none || response.error_code == ErrorCode::request_timed_out;
+    if (!is_retriable || is_past_deadline(deadline_us) || replicas_.is_stopping)
       co_return fail(fmt::format("the controller did not unfence this broker: {}",
                                  response.error_code == ErrorCode::none
                                      ? "the broker has not caught up with the metadata log"
@@ -165,33 +169,33 @@ task<Done> Lifecycle::unfence() {
   }
 }
 
-task<Done> Lifecycle::report_directories() {
+task<LifecycleResult> Lifecycle::report_directories() {
   BrokerHeartbeatRequest request = heartbeat();
   for (const auto& directory : replicas_.directories->directories())
     if (directory->is_offline() && !directory->id.is_reserved_directory())
       request.offline_log_dirs.push_back(directory->id);
   const BrokerHeartbeatResponse response = co_await send(std::move(request));
-  if (response.error_code == ErrorCode::none) co_return Done{};
+  if (response.error_code == ErrorCode::none) co_return LifecycleResult{};
   co_return fail(fmt::format("the controller rejected this broker's log directory report: {}",
                              protocol::error_message(response.error_code)));
 }
 
-task<void> Lifecycle::leave() {
+task<void> Lifecycle::controlled_shutdown() {
   if (replicas_.broker_epoch < 0) co_return;
   if (controller_.is_remote())
     log_info("requesting controlled shutdown; shutting down anyway if the controller does not respond within {} s",
-             silence_ms / 1000);
-  controller_.limit_wait(silence_ms);
+             controller_timeout_ms / 1000);
+  controller_.limit_retries(controller_timeout_ms);
   co_await heartbeats_.stop();
-  const int64_t deadline_us = deadline_in(leaving_timeout_ms);
-  while (!is_over(deadline_us)) {
+  const int64_t deadline_us = deadline_in(shutdown_timeout_ms);
+  while (!is_past_deadline(deadline_us)) {
     BrokerHeartbeatRequest request = heartbeat();
     request.want_shut_down = true;
     const BrokerHeartbeatResponse response = co_await send(std::move(request));
     if (response.error_code != ErrorCode::none)
       log_warning("stopping without a controlled shutdown: {}", protocol::error_message(response.error_code));
     if (response.error_code != ErrorCode::none || response.should_shut_down) co_return;
-    co_await runtime::sleep_ms(leaving_interval_ms);
+    co_await runtime::sleep_ms(shutdown_retry_ms);
   }
   log_warning("controlled shutdown timed out: stopping while this broker is still the leader of some partitions");
 }

@@ -30,7 +30,7 @@ class Lifecycle {
   [[nodiscard]] runtime::task<result<void, std::string>> report_directories();
   // Returns once the controller has moved all leadership off this broker, so that clients switch to the new leaders.
   // Gives up if no controller responds.
-  [[nodiscard]] runtime::task<void> leave();
+  [[nodiscard]] runtime::task<void> controlled_shutdown();
   // Stops sending heartbeats after a failed startup.
   [[nodiscard]] runtime::task<void> stop() { return heartbeats_.stop(); }
 
@@ -39,22 +39,22 @@ class Lifecycle {
   // Reported in subsequent heartbeats.
   void set_unreachable_brokers(std::vector<int32_t> brokers) { unreachable_brokers_ = std::move(brokers); }
   // The controller keeps this broker fenced because of a network partition between it and these brokers.
-  [[nodiscard]] const std::vector<int32_t>& cut_off_from() const { return cut_off_from_; }
+  [[nodiscard]] const std::vector<int32_t>& isolated_from() const { return isolated_from_; }
 
  private:
-  using Done = result<void, std::string>;
+  using LifecycleResult = result<void, std::string>;
   [[nodiscard]] runtime::task<protocol::BrokerHeartbeatResponse> send(protocol::BrokerHeartbeatRequest heartbeat);
-  [[nodiscard]] Done explain_refusal(protocol::ErrorCode error) const;
-  runtime::task<void> beat();
+  [[nodiscard]] LifecycleResult registration_result(protocol::ErrorCode error) const;
+  runtime::task<void> send_periodic_heartbeat();
   // Whether a log directory is full, and other brokers can take over every partition.
-  [[nodiscard]] bool can_give_way() const;
+  [[nodiscard]] bool should_fence_for_full_disk() const;
 
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;
   bool wants_fence_ = true;                                     // until the logs are open
   protocol::ErrorCode last_error_ = protocol::ErrorCode::none;  // from the last heartbeat
   std::vector<int32_t> unreachable_brokers_;
-  std::vector<int32_t> cut_off_from_;
+  std::vector<int32_t> isolated_from_;
   runtime::PeriodicWork heartbeats_;
 };
 

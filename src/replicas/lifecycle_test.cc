@@ -14,10 +14,10 @@ TEST(Lifecycle, heartbeat_reports_the_offset_applied_by_all_shards) {
     const Lifecycle lifecycle(replicas, broker.broker().controller);
     co_await create(broker, "t", 100);
     co_await delete_topic(broker, "t");  // returns before the directories are renamed
-    const int64_t arrived = replicas.first_shard().image->offset.value();
-    EXPECT_LT(lifecycle.heartbeat().current_metadata_offset, arrived);
+    const int64_t received_offset = replicas.first_shard().image->offset.value();
+    EXPECT_LT(lifecycle.heartbeat().current_metadata_offset, received_offset);
     co_await runtime::sleep_ms(3000);
-    EXPECT_GE(lifecycle.heartbeat().current_metadata_offset, arrived);
+    EXPECT_GE(lifecycle.heartbeat().current_metadata_offset, received_offset);
   });
 }
 

@@ -16,9 +16,9 @@
 
 namespace moldau::replicas {
 
-class LinkWatch {
+class LinkMonitor {
  public:
-  LinkWatch(Replicas& replicas, ReplicaFetchers& fetchers, Lifecycle& lifecycle)
+  LinkMonitor(Replicas& replicas, ReplicaFetchers& fetchers, Lifecycle& lifecycle)
       : replicas_(replicas), fetchers_(fetchers), lifecycle_(lifecycle) {}
 
   void start();
@@ -29,7 +29,7 @@ class LinkWatch {
 
  private:
   runtime::task<void> check();
-  void set_problem(std::string text);
+  void set_problem(std::string message);
 
   Replicas& replicas_;
   ReplicaFetchers& fetchers_;

@@ -9,11 +9,11 @@ namespace {
 
 TEST(LogDirectories, new_partitions_go_to_least_loaded_directory_and_are_assigned_in_metadata) {
   Machine machine;
-  const Story checks = [](TestBroker& broker) -> task<void> {
+  const Scenario checks = [](TestBroker& broker) -> task<void> {
     for (int32_t i = 0; i < 6; ++i) {
-      const std::string lies_in = directory_of(broker, "t", i);
-      EXPECT_NE(lies_in, "") << i;
-      EXPECT_EQ(assigned_directory_of(broker, "t", i), lies_in) << i;
+      const std::string log_dir = directory_of(broker, "t", i);
+      EXPECT_NE(log_dir, "") << i;
+      EXPECT_EQ(assigned_directory_of(broker, "t", i), log_dir) << i;
     }
     co_return;
   };
@@ -48,7 +48,7 @@ TEST(LogDirectories, failed_directory_takes_only_its_partitions_offline_and_is_r
     EXPECT_EQ(offline, 2);
     protocol::DescribeLogDirsRequest request;
     request.topics.reset();
-    const auto log_dirs = co_await broker.ask<protocol::DescribeLogDirsResponse>(request);
+    const auto log_dirs = co_await broker.send<protocol::DescribeLogDirsResponse>(request);
     for (const auto& directory : log_dirs.results)
       EXPECT_EQ(directory.error_code, directory.log_dir == "/b" ? ErrorCode::kafka_storage_error : ErrorCode::none);
     co_await create(broker, "later", 4);
@@ -66,14 +66,14 @@ TEST(LogDirectories, failed_directory_takes_only_its_partitions_offline_and_is_r
 
 TEST(LogDirectories, logs_in_missing_directory_are_not_replaced_by_empty_logs) {
   Machine machine;
-  std::string where;
+  std::string log_dir;
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 2);
     co_await runtime::sleep_ms(100);
     for (int32_t i = 0; i < 2; ++i) EXPECT_EQ(co_await produce(broker, "t", i, "x"), ErrorCode::none);
-    where = directory_of(broker, "t", 1);
+    log_dir = directory_of(broker, "t", 1);
   });
-  const std::string other = where == "/a" ? "/b" : "/a";
+  const std::string other = log_dir == "/a" ? "/b" : "/a";
   // An empty disk has replaced the missing one.
   machine.run(
       [&](TestBroker& broker) -> task<void> {
@@ -118,21 +118,21 @@ TEST(LogDirectories, log_creation_is_retried_after_disk_full_and_shutdown_is_not
 }
 
 // Expects startup with these directories to fail with `message` and change nothing.
-void expect_refusal(Machine& machine, const std::string& log_dirs, const std::string& metadata_log_dir,
-                    const std::string& sentence) {
+void expect_startup_failure(Machine& machine, const std::string& log_dirs, const std::string& metadata_log_dir,
+                            const std::string& message) {
   bool done = false;
   machine.world.boot(machine.node, [&](runtime::Environment& environment) -> task<void> {
-    return [](runtime::Environment& of, std::vector<std::string> overrides, std::string expected,
+    return [](runtime::Environment& env, std::vector<std::string> overrides, std::string expected,
               bool& ended) -> task<void> {
-      auto node = std::make_unique<server::Node>(of, test_config(overrides));
+      auto node = std::make_unique<server::Node>(env, test_config(overrides));
       const auto started = co_await node->start();
       EXPECT_FALSE(started);
       if (!started) EXPECT_EQ(started.error(), expected);
       co_await node->stop();
-      EXPECT_TRUE(co_await of.files().status("/a/.kafka_cleanshutdown"));
-      EXPECT_FALSE(co_await of.files().status("/new"));
+      EXPECT_TRUE(co_await env.files().status("/a/.kafka_cleanshutdown"));
+      EXPECT_FALSE(co_await env.files().status("/new"));
       ended = true;
-    }(environment, {"log.dirs=" + log_dirs, "metadata.log.dir=" + metadata_log_dir}, sentence, done);
+    }(environment, {"log.dirs=" + log_dirs, "metadata.log.dir=" + metadata_log_dir}, message, done);
   });
   EXPECT_TRUE(machine.world.run_until([&] { return done; }, 60'000'000));
 }
@@ -140,13 +140,13 @@ void expect_refusal(Machine& machine, const std::string& log_dirs, const std::st
 TEST(LogDirectories, duplicate_directory_fails_startup_without_side_effects) {
   Machine machine;
   machine.run([](TestBroker&) -> task<void> { co_return; });
-  expect_refusal(machine, "/new,/a,/b,/a/", "/m", "log.dirs lists /a twice: remove the duplicate");
-  expect_refusal(machine, "/new,/a,/b,/x/.././a", "/m",
-                 "log.dirs lists the same directory twice, as /a and as /x/.././a: remove the duplicate");
-  expect_refusal(machine, "/new,/new/.,/a", "/m",
-                 "log.dirs lists the same directory twice, as /new and as /new/.: remove the duplicate");
-  expect_refusal(machine, "/new,/a,/b", "/./a",
-                 "metadata.log.dir: /./a is the directory that log.dirs lists as /a: set metadata.log.dir=/a");
+  expect_startup_failure(machine, "/new,/a,/b,/a/", "/m", "log.dirs lists /a twice: remove the duplicate");
+  expect_startup_failure(machine, "/new,/a,/b,/x/.././a", "/m",
+                         "log.dirs lists the same directory twice, as /a and as /x/.././a: remove the duplicate");
+  expect_startup_failure(machine, "/new,/new/.,/a", "/m",
+                         "log.dirs lists the same directory twice, as /new and as /new/.: remove the duplicate");
+  expect_startup_failure(machine, "/new,/a,/b", "/./a",
+                         "metadata.log.dir: /./a is the directory that log.dirs lists as /a: set metadata.log.dir=/a");
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ namespace {
 constexpr int64_t deleted_files_interval_ms = 5'000;
 constexpr int64_t flush_interval_ms = 1'000;
 constexpr int64_t maintenance_retry_interval_ms = 5'000;
-constexpr int64_t room_interval_ms = 1'000;
+constexpr int64_t free_space_interval_ms = 1'000;
 constexpr int64_t clock_interval_ms = 5'000;
 
 bool any_log(const storage::Log&) { return true; }
@@ -55,7 +55,7 @@ task<void> remove_deleted(storage::Log& log, int64_t now_ms) {
 
 }  // namespace
 
-Maintenance::Maintenance(Replicas& replicas, ClockWatch& clock)
+Maintenance::Maintenance(Replicas& replicas, ClockMonitor& clock)
     : replicas_(replicas), clock_(clock), work_(replicas.environment.shards(), [](const runtime::Shard&) {
         return std::make_unique<runtime::PeriodicWork>();
       }) {}
@@ -86,13 +86,13 @@ void Maintenance::start_on(ReplicaShard& shard) {
 void Maintenance::start_for_directories() {
   DirectorySet& directories = *replicas_.directories;
   runtime::PeriodicWork& work = work_.first();
-  work.every(room_interval_ms, [&directories] { return directories.measure_room(); });
+  work.every(free_space_interval_ms, [&directories] { return directories.update_free_space(); });
   work.every(replicas_.config.replication.high_watermark_checkpoint_interval_ms,
              [this, &directories] { return directories.checkpoint_high_watermarks(replicas_); });
   work.every(replicas_.config.logs.log_flush_offset_checkpoint_interval_ms,
              [this, &directories] { return directories.checkpoint_recovery_points(replicas_); });
   work.every(deleted_files_interval_ms, [&directories] { return directories.remove_deleted_partitions(); });
-  work.every(clock_interval_ms, [this] { return clock_.look(); });
+  work.every(clock_interval_ms, [this] { return clock_.check(); });
 }
 
 task<void> Maintenance::start() {

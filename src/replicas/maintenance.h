@@ -13,7 +13,7 @@ namespace moldau::replicas {
 
 class Maintenance {
  public:
-  Maintenance(Replicas& replicas, ClockWatch& clock);
+  Maintenance(Replicas& replicas, ClockMonitor& clock);
 
   // On shard 0, once the partitions are open.
   [[nodiscard]] runtime::task<void> start();
@@ -24,7 +24,7 @@ class Maintenance {
   void start_for_directories();
 
   Replicas& replicas_;
-  ClockWatch& clock_;
+  ClockMonitor& clock_;
   runtime::PerShard<runtime::PeriodicWork> work_;
 };
 

@@ -15,7 +15,7 @@ TEST(Maintenance, flushes_topic_once_flush_ms_is_set) {
     request.resources.push_back({.resource_type = static_cast<int8_t>(metadata::ResourceType::topic),
                                  .resource_name = "t",
                                  .configs = {{.name = "flush.ms", .value = "1000"}}});
-    (void)co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(std::move(request));
+    (void)co_await broker.send<protocol::IncrementalAlterConfigsResponse>(std::move(request));
     co_await runtime::sleep_ms(3000);
     EXPECT_EQ(find(broker, "t", 0)->log().recovery_point(), Offset(1));
   });
@@ -38,7 +38,7 @@ TEST(Maintenance, removes_the_files_of_deleted_segments) {
     EXPECT_EQ(co_await produce(broker, "t", 0, "value"), ErrorCode::none);
     storage::Log& log = find(broker, "t", 0)->log();
     const std::string path = log.directory() + "/00000000000000000000.log.deleted";
-    (void)co_await runtime::call_on(broker.broker().replicas.home_of(*log.topic_id(), 0).shard,
+    (void)co_await runtime::call_on(broker.broker().replicas.shard_of(*log.topic_id(), 0).shard,
                                     [&log] { return log.delete_old_segments(); });
     EXPECT_TRUE(co_await machine.node.environment()->files().status(path));
     co_await runtime::sleep_ms(70'000);

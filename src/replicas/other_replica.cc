@@ -18,57 +18,57 @@ constexpr int64_t request_timeout_ms = 5000;  // short, because closing the log 
 
 }  // namespace
 
-task<client::client_result<OtherReplica>> OtherReplica::connect(ReplicaShard& shard, runtime::Scope& scope,
-                                                                int32_t broker) {
+task<client::client_result<PeerReplica>> PeerReplica::connect(ReplicaShard& shard, runtime::Scope& scope,
+                                                              int32_t broker) {
   const metadata::NodeConfig& config = shard.replicas.config;
-  const metadata::Broker* described = shard.image->find_broker(broker);
+  const metadata::Broker* registration = shard.image->find_broker(broker);
   const metadata::Endpoint* endpoint =
-      described == nullptr ? nullptr : described->find_endpoint(config.network.inter_broker_listener_name);
+      registration == nullptr ? nullptr : registration->find_endpoint(config.network.inter_broker_listener_name);
   if (endpoint == nullptr) co_return fail(client::Error{.message = "the broker is not registered"});
   MOLDAU_CO_TRY(auto connection, co_await client::BrokerConnection::open(
                                      shard.replicas.environment, scope, {endpoint->host, endpoint->port},
                                      {.client_id = fmt::format("broker-{}-repairs", config.node_id),
                                       .connect_timeout_ms = connect_timeout_ms,
                                       .request_timeout_ms = request_timeout_ms,
-                                      .security = shard.replicas.to_brokers}));
-  co_return OtherReplica(shard, std::move(connection));
+                                      .security = shard.replicas.inter_broker_security}));
+  co_return PeerReplica(shard, std::move(connection));
 }
 
-task<log_result<OtherReplica::Answer>> OtherReplica::fetch(const Partition& partition, Wanted wanted) const {
+task<log_result<PeerReplica::FetchResult>> PeerReplica::fetch(const Partition& partition, FetchOptions options) const {
   protocol::FetchRequest request;
-  request.replica_id = wanted.as_replica ? shard_->replicas.config.node_id.value() : debugging_consumer_id;
+  request.replica_id = options.as_replica ? shard_->replicas.config.node_id.value() : debugging_consumer_id;
   request.replica_state.replica_id = request.replica_id;
-  if (wanted.as_replica) request.replica_state.replica_epoch = shard_->replicas.broker_epoch;
-  request.max_wait_ms = wanted.as_replica ? 0 : fetch_wait_ms;
+  if (options.as_replica) request.replica_state.replica_epoch = shard_->replicas.broker_epoch;
+  request.max_wait_ms = options.as_replica ? 0 : fetch_wait_ms;
   request.min_bytes = 1;
   request.max_bytes = fetch_bytes;
-  request.isolation_level = wanted.as_replica ? 0 : 1;
+  request.isolation_level = options.as_replica ? 0 : 1;
   auto& topic = request.topics.emplace_back();
   topic.topic = partition.topic();
   topic.topic_id = partition.topic_id();
-  auto& asked = topic.partitions.emplace_back();
-  asked.partition = partition.index();
-  asked.current_leader_epoch = partition.leader_epoch();
-  asked.fetch_offset = wanted.from.value();
-  asked.last_fetched_epoch = wanted.last_epoch.value();
-  asked.partition_max_bytes = fetch_bytes;
-  auto reply = co_await connection_->call<protocol::FetchResponse>(std::move(request), fetch_wait_ms);
-  if (!reply) co_return fail(storage::Error(ErrorCode::network_exception, reply.error().message));
-  const protocol::FetchResponse& response = reply->message;
+  auto& partition_request = topic.partitions.emplace_back();
+  partition_request.partition = partition.index();
+  partition_request.current_leader_epoch = partition.leader_epoch();
+  partition_request.fetch_offset = options.from.value();
+  partition_request.last_fetched_epoch = options.last_epoch.value();
+  partition_request.partition_max_bytes = fetch_bytes;
+  auto call_result = co_await connection_->call<protocol::FetchResponse>(std::move(request), fetch_wait_ms);
+  if (!call_result) co_return fail(storage::Error(ErrorCode::network_exception, call_result.error().message));
+  const protocol::FetchResponse& response = call_result->message;
   ErrorCode error = response.error_code;
   if (error == ErrorCode::none && (response.responses.empty() || response.responses.front().partitions.empty()))
     error = ErrorCode::unknown_server_error;
   if (error == ErrorCode::none) error = response.responses.front().partitions.front().error_code;
   if (error != ErrorCode::none)
     co_return fail(storage::Error(
-        error, fmt::format("the broker returned \"{}\" for offset {}", protocol::error_message(error), wanted.from)));
-  co_return Answer(std::move(*reply));
+        error, fmt::format("the broker returned \"{}\" for offset {}", protocol::error_message(error), options.from)));
+  co_return FetchResult(std::move(*call_result));
 }
 
 bool has_gaps(ByteView records, Offset from) {
   protocol::BatchCursor cursor(records);
   for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
-    const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+    const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);
     if (header.magic < 2 || header.base_offset != from || header.count != header.last_offset_delta + 1) return true;
     from = header.next_offset();
   }

@@ -16,13 +16,13 @@ namespace moldau::replicas {
 // Kafka's debugging consumer replica id, which may read committed records from any replica.
 inline constexpr int32_t debugging_consumer_id = -2;
 
-class OtherReplica {
+class PeerReplica {
  public:
   // The broker must be registered. Times out after three seconds.
-  static runtime::task<client::client_result<OtherReplica>> connect(ReplicaShard& shard, runtime::Scope& scope,
-                                                                    int32_t broker);
+  static runtime::task<client::client_result<PeerReplica>> connect(ReplicaShard& shard, runtime::Scope& scope,
+                                                                   int32_t broker);
 
-  struct Wanted {
+  struct FetchOptions {
     Offset from;
     // A consumer fetch returns committed records and the list of aborted transactions. A replica fetch reads a
     // leaderless partition up to its log end offset.
@@ -30,23 +30,23 @@ class OtherReplica {
     LeaderEpoch last_epoch = no_leader_epoch;  // epoch of the record before `from` (KIP-595)
   };
   // The fetch result for one partition. The records point into the response buffer.
-  class Answer {
+  class FetchResult {
    public:
-    explicit Answer(client::Reply<protocol::FetchResponse> reply) : reply_(std::move(reply)) {}
+    explicit FetchResult(client::DecodedResponse<protocol::FetchResponse> response) : response_(std::move(response)) {}
     [[nodiscard]] const protocol::FetchResponse::PartitionData& data() const {
-      return reply_.message.responses.front().partitions.front();
+      return response_.message.responses.front().partitions.front();
     }
 
    private:
-    client::Reply<protocol::FetchResponse> reply_;
+    client::DecodedResponse<protocol::FetchResponse> response_;
   };
   // An error code in the response is returned as an error.
-  runtime::task<storage::log_result<Answer>> fetch(const Partition& partition, Wanted wanted) const;
+  runtime::task<storage::log_result<FetchResult>> fetch(const Partition& partition, FetchOptions options) const;
 
   void close() const { connection_->close(); }
 
  private:
-  OtherReplica(ReplicaShard& shard, std::shared_ptr<client::BrokerConnection> connection)
+  PeerReplica(ReplicaShard& shard, std::shared_ptr<client::BrokerConnection> connection)
       : shard_(&shard), connection_(std::move(connection)) {}
 
   ReplicaShard* shard_;

@@ -19,7 +19,7 @@ Partition::Partition(Identity identity, std::shared_ptr<storage::Log> log, Parti
       log_(std::move(log)),
       metrics_(std::move(metrics)),
       context_(context),
-      released_end_(log_->log_end_offset()) {
+      completed_end_offset_(log_->log_end_offset()) {
   observe_log();
 }
 
@@ -30,102 +30,103 @@ Partition::~Partition() {
 
 // --- role ---
 
-Partition::Change Partition::take_state(const metadata::Partition& described) {
-  if (described.partition_epoch < partition_epoch_) return Change::none;
-  const bool is_new_epoch = described.leader_epoch != leader_epoch_;
+Partition::RoleChange Partition::apply_state(const metadata::Partition& registration) {
+  if (registration.partition_epoch < partition_epoch_) return RoleChange::none;
+  const bool is_new_epoch = registration.leader_epoch != leader_epoch_;
   // With consecutive epochs there was no other leader in between, so records awaiting acknowledgment cannot have been
   // lost.
-  const bool leads_on = leading_ && described.leader == leader_id_ && described.leader_epoch == leader_epoch_ + 1;
-  partition_epoch_ = described.partition_epoch;
-  leader_epoch_ = described.leader_epoch;
-  leader_id_ = described.leader;
-  has_directory_ = !described.directory_of(context_.options.broker).is_reserved_directory();
+  const bool remains_leader =
+      leader_state_ && registration.leader == leader_id_ && registration.leader_epoch == leader_epoch_ + 1;
+  partition_epoch_ = registration.partition_epoch;
+  leader_epoch_ = registration.leader_epoch;
+  leader_id_ = registration.leader;
+  has_directory_ = !registration.directory_of(context_.options.broker).is_reserved_directory();
   // With three in-sync replicas the log end offset need not be persisted: any two nodes that restart after a crash can
   // compare their logs (unclean_shutdown.h).
-  log_->set_records_end(described.replicas.size() > 1 && described.isr.size() < 3);
-  if (is_new_epoch) end_stall();
+  log_->set_persist_end_offset(registration.replicas.size() > 1 && registration.isr.size() < 3);
+  if (is_new_epoch) clear_stall();
   if (!MOLDAU_MUTANT("new-state-not-announced")) fire_watches();
   if (leader_id_ != context_.options.broker) {
-    if (!is_new_epoch) return Change::none;
+    if (!is_new_epoch) return RoleChange::none;
     log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
-    if (MOLDAU_MUTANT("follower-notes-epoch")) log_->note_epoch_start(LeaderEpoch(leader_epoch_));
+    if (MOLDAU_MUTANT("follower-notes-epoch")) log_->assign_epoch_start_in_memory(LeaderEpoch(leader_epoch_));
     end_leadership();
-    return Change::became_follower;
+    return RoleChange::became_follower;
   }
   std::vector<int32_t> lost;
-  std::ranges::copy_if(described.replicas, std::back_inserter(lost),
-                       [&](int32_t broker) { return described.is_lost(broker); });
+  std::ranges::copy_if(registration.replicas, std::back_inserter(lost),
+                       [&](int32_t broker) { return registration.is_lost(broker); });
   const replication::PartitionState state{
-      .leader_epoch = LeaderEpoch(described.leader_epoch),
-      .partition_epoch = described.partition_epoch,
-      .replicas = described.replicas,
-      .adding_replicas = described.adding_replicas,
-      .isr = described.isr,
-      .is_recovering = described.leader_recovery_state == metadata::LeaderRecoveryState::recovering,
+      .leader_epoch = LeaderEpoch(registration.leader_epoch),
+      .partition_epoch = registration.partition_epoch,
+      .replicas = registration.replicas,
+      .adding_replicas = registration.adding_replicas,
+      .isr = registration.isr,
+      .is_recovering = registration.leader_recovery_state == metadata::LeaderRecoveryState::recovering,
       .lost_replicas = lost};
   if (!is_new_epoch) {
-    leading_->update(state, Shard::current().now_ms());
+    leader_state_->update(state, Shard::current().now_ms());
     check_isr();
-    return Change::none;
+    return RoleChange::none;
   }
-  if (!leads_on) end_leadership();
-  lead(state);
-  return Change::became_leader;
+  if (!remains_leader) end_leadership();
+  become_leader(state);
+  return RoleChange::became_leader;
 }
 
-task<void> Partition::end_earlier_terms(const metadata::Partition& described) {
-  const bool begins_term = described.leader == context_.options.broker && described.leader_epoch > leader_epoch_;
-  if (!begins_term || MOLDAU_MUTANT("term-begins-during-last-write")) co_return;
+task<void> Partition::fence_earlier_epochs(const metadata::Partition& registration) {
+  const bool begins_epoch = registration.leader == context_.options.broker && registration.leader_epoch > leader_epoch_;
+  if (!begins_epoch || MOLDAU_MUTANT("term-begins-during-last-write")) co_return;
   const auto self = shared_from_this();
   std::shared_ptr<storage::Log> log;
   while (log != log_) {  // a replica move may swap the log while we wait
     log = log_;
-    log->begin_leader_epoch(LeaderEpoch(described.leader_epoch));
-    const runtime::Mutex::Held last_change = co_await log->hold_changes();
+    log->begin_leader_epoch(LeaderEpoch(registration.leader_epoch));
+    const runtime::Mutex::Guard write_lock = co_await log->block_writes();
   }
 }
 
-void Partition::lead(const replication::PartitionState& state) {
+void Partition::become_leader(const replication::PartitionState& state) {
   log_->begin_leader_epoch(state.leader_epoch);
-  log_->note_epoch_start(state.leader_epoch);
-  if (state.is_recovering) log_->note_complete();  // an unclean leader election has accepted the data loss
-  leading_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
-  leading_since_ms_ = Shard::current().now_ms();
-  released_end_ = log_->recovery_point();  // recently replicated records may not be flushed yet
+  log_->assign_epoch_start_in_memory(state.leader_epoch);
+  if (state.is_recovering) log_->mark_complete();  // an unclean leader election has accepted the data loss
+  leader_state_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
+  leader_since_ms_ = Shard::current().now_ms();
+  completed_end_offset_ = log_->recovery_point();  // recently replicated records may not be flushed yet
   check_isr();
 }
 
 bool Partition::may_serve_as_leader() const {
-  if (!leading_) return false;
-  const int64_t heard_since_ms = Shard::current().now_ms() - context_.session_timeout_ms;
-  if (context_.current_since_us == nullptr || *context_.current_since_us >= heard_since_ms * 1000 ||
-      leading_since_ms_ >= heard_since_ms)
+  if (!leader_state_) return false;
+  const int64_t contact_cutoff_ms = Shard::current().now_ms() - context_.session_timeout_ms;
+  if (context_.metadata_caught_up_us == nullptr || *context_.metadata_caught_up_us >= contact_cutoff_ms * 1000 ||
+      leader_since_ms_ >= contact_cutoff_ms)
     return true;
   const auto in_isr = [](const replication::Follower& follower) { return follower.is_in_isr; };
-  const auto is_heard = [&](const replication::Follower& follower) {
-    return follower.is_in_isr && follower.followed_time_ms >= heard_since_ms;
+  const auto has_recent_fetch = [&](const replication::Follower& follower) {
+    return follower.is_in_isr && follower.confirmed_time_ms >= contact_cutoff_ms;
   };
-  const auto followers = leading_->followers();
+  const auto followers = leader_state_->followers();
   // Under min ISR, eligible leader replicas outside the ISR may also be elected (KIP-966).
-  const bool is_only_choice = std::ranges::none_of(followers, in_isr) && !is_under_min_isr();
-  return is_only_choice || std::ranges::any_of(followers, is_heard);
+  const bool is_only_candidate = std::ranges::none_of(followers, in_isr) && !is_under_min_isr();
+  return is_only_candidate || std::ranges::any_of(followers, has_recent_fetch);
 }
 
 bool Partition::knows_high_watermark() const {
   if (MOLDAU_MUTANT("latest-offset-before-known")) return true;
-  return leading_ && log_->high_watermark() >= leading_->epoch_start();
+  return leader_state_ && log_->high_watermark() >= leader_state_->epoch_start();
 }
 
-ErrorCode Partition::refusal() const {
+ErrorCode Partition::unavailable_error() const {
   return log_->is_offline() ? ErrorCode::kafka_storage_error : ErrorCode::not_leader_or_follower;
 }
 
 void Partition::end_leadership() {
-  if (leading_ && may_serve_as_leader()) log_->note_caught_up();
-  leading_.reset();
-  ++ended_leaderships_;
+  if (leader_state_ && may_serve_as_leader()) log_->mark_caught_up();
+  leader_state_.reset();
+  ++resignation_count_;
   has_follower_readers_ = false;
-  waiters_.end_all(ErrorCode::not_leader_or_follower);
+  waiters_.fail_all(ErrorCode::not_leader_or_follower);
 }
 
 void Partition::set_throttled(bool as_leader, bool as_follower) {
@@ -134,15 +135,15 @@ void Partition::set_throttled(bool as_leader, bool as_follower) {
 }
 
 void Partition::check_isr() {
-  if (!leading_) return;
-  advance();
-  auto proposal = leading_->propose(log_->high_watermark(), Shard::current().now_ms(), *context_.brokers);
+  if (!leader_state_) return;
+  maybe_advance_high_watermark();
+  auto proposal = leader_state_->propose(log_->high_watermark(), Shard::current().now_ms(), *context_.brokers);
   if (proposal) context_.propose_isr(*this, std::move(*proposal));
 }
 
-void Partition::isr_answered(const replication::IsrProposal& proposal, const replication::IsrAnswer& answer) {
-  if (!leading_) return;
-  (void)leading_->answered(proposal, answer);
+void Partition::on_isr_result(const replication::IsrProposal& proposal, const replication::IsrProposalResult& outcome) {
+  if (!leader_state_) return;
+  (void)leader_state_->on_proposal_result(proposal, outcome);
   check_isr();
 }
 
@@ -154,22 +155,22 @@ void Partition::retire() {
 }
 
 void Partition::directory_failed() {
-  waiters_.end_all(ErrorCode::kafka_storage_error);
+  waiters_.fail_all(ErrorCode::kafka_storage_error);
   committed_.notify_all();
   fire_watches();
 }
 
-ErrorCode Partition::check_leader_epoch(int32_t of_client) const {
-  if (of_client < 0 || of_client == leader_epoch_) return ErrorCode::none;
-  return of_client < leader_epoch_ ? ErrorCode::fenced_leader_epoch : ErrorCode::unknown_leader_epoch;
+ErrorCode Partition::check_leader_epoch(int32_t client_epoch) const {
+  if (client_epoch < 0 || client_epoch == leader_epoch_) return ErrorCode::none;
+  return client_epoch < leader_epoch_ ? ErrorCode::fenced_leader_epoch : ErrorCode::unknown_leader_epoch;
 }
 
 // --- the high watermark ---
 
-void Partition::appended(const storage::AppendInfo& info, size_t size_bytes) {
-  released_end_ = std::max(released_end_, info.last_offset + 1);
-  if (leading_) leading_->appended(log_->log_end_offset(), Shard::current().now_ms());
-  advance();
+void Partition::on_append(const storage::AppendInfo& info, size_t size_bytes) {
+  completed_end_offset_ = std::max(completed_end_offset_, info.last_offset + 1);
+  if (leader_state_) leader_state_->on_append(log_->log_end_offset(), Shard::current().now_ms());
+  maybe_advance_high_watermark();
   if (info.is_duplicate) return;
   metrics_.bytes_in->add(size_bytes);
   if (info.last_offset >= info.first_offset)
@@ -177,79 +178,79 @@ void Partition::appended(const storage::AppendInfo& info, size_t size_bytes) {
 }
 
 // The offset up to which the local log counts toward the high watermark.
-Offset Partition::own_end() {
+Offset Partition::local_end_offset() {
   const Offset end = log_->log_end_offset();
-  if (commits_ != nullptr) {
-    if (log_->durable_end_offset() < end) commits_->request(shared_from_this());
+  if (group_commit_ != nullptr) {
+    if (log_->durable_end_offset() < end) group_commit_->request(shared_from_this());
     return MOLDAU_MUTANT("durable-ack-before-sync") ? end : log_->durable_end_offset();
   }
   // With flush.messages, later appends may not be flushed yet. Do not expose records that could vanish in a power loss.
   const bool has_unflushed = end - log_->recovery_point() >= log_->config().flush_messages;
-  return has_unflushed && !MOLDAU_MUTANT("high-watermark-before-fsync") ? std::min(released_end_, end) : end;
+  return has_unflushed && !MOLDAU_MUTANT("high-watermark-before-fsync") ? std::min(completed_end_offset_, end) : end;
 }
 
-void Partition::advance() {
+void Partition::maybe_advance_high_watermark() {
   // A removed replica must not expose or acknowledge more records. Group commits also skip the log of a deleted topic,
   // so requesting one would loop forever.
-  if (is_retired_ || !leading_) return;
-  const auto to =
-      leading_->high_watermark(own_end(), min_insync_replicas_, Shard::current().now_ms(), *context_.brokers);
+  if (is_retired_ || !leader_state_) return;
+  const auto to = leader_state_->high_watermark(local_end_offset(), min_insync_replicas_, Shard::current().now_ms(),
+                                                *context_.brokers);
   if (to) set_high_watermark(MOLDAU_MUTANT("high-watermark-minus-one") ? *to - 1 : *to);
 }
 
 void Partition::set_high_watermark(Offset to) {
   if (to <= log_->high_watermark()) return;
-  MOLDAU_ASSERT_MSG(leading_.has_value() && to <= log_->log_end_offset(),
+  MOLDAU_ASSERT_MSG(leader_state_.has_value() && to <= log_->log_end_offset(),
                     "only a leader may commit, and only up to its log end offset");
   const Offset high_watermark = log_->update_high_watermark(to);
-  waiters_.reached(high_watermark);
-  announce_changes();
+  waiters_.complete_up_to(high_watermark);
+  publish_changes();
 }
 
-void Partition::followed(Offset high_watermark) {
+void Partition::update_follower_high_watermark(Offset high_watermark) {
   MOLDAU_ASSERT(high_watermark <= log_->log_end_offset());
   if (high_watermark <= log_->high_watermark()) return;
   log_->update_high_watermark(high_watermark);
-  announce_changes();
+  publish_changes();
 }
 
 // --- durability and moves ---
 
-void Partition::set_commits(storage::GroupCommit* commits) {
-  if (commits_ == commits) return;
-  commits_ = commits;
-  advance();
+void Partition::set_group_commit(storage::GroupCommit* commits) {
+  if (group_commit_ == commits) return;
+  group_commit_ = commits;
+  maybe_advance_high_watermark();
 }
 
-task<runtime::Mutex::Held> Partition::begin_truncation() {
-  runtime::Mutex::Held held = co_await truncating_.lock();
+task<runtime::Mutex::Guard> Partition::begin_truncation() {
+  runtime::Mutex::Guard lock = co_await truncation_mutex_.lock();
   if (!MOLDAU_MUTANT("move-misses-truncation")) ++truncations_;
-  co_return held;
+  co_return lock;
 }
 
-void Partition::take_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* commits) {
+void Partition::replace_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* commits) {
   std::exchange(log_, std::move(log))->set_observer(nullptr);
   observe_log();
   fire_watches();
   log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
-  commits_ = commits;
-  released_end_ = log_->log_end_offset();
-  advance();
+  group_commit_ = commits;
+  completed_end_offset_ = log_->log_end_offset();
+  maybe_advance_high_watermark();
 }
 
 void Partition::on_commit(const storage::log_result<>& outcome) {
   committed_.notify_all();
-  if (outcome) return advance();
-  waiters_.end_all(ErrorCode::kafka_storage_error);
+  if (outcome) return maybe_advance_high_watermark();
+  waiters_.fail_all(ErrorCode::kafka_storage_error);
   fire_watches();
 }
 
 task<void> Partition::make_durable() {
   const auto self = shared_from_this();
   const Offset end = log_->log_end_offset();
-  while (commits_ != nullptr && !is_retired_ && !log_->is_offline() && log_->durable_end_offset() < end &&
+  while (group_commit_ != nullptr && !is_retired_ && !log_->is_offline() && log_->durable_end_offset() < end &&
          log_->log_end_offset() >= end) {
-    commits_->request(self);
+    group_commit_->request(self);
     co_await committed_.wait();
   }
 }
@@ -257,8 +258,9 @@ task<void> Partition::make_durable() {
 // --- appending ---
 
 task<storage::log_result<storage::AppendInfo>> Partition::append_to_log(storage::LeaderAppend append) {
-  std::optional<runtime::Mutex::Held> turn;
-  if (entering_.is_locked() && !MOLDAU_MUTANT("appends-not-held-in-a-move")) turn.emplace(co_await entering_.lock());
+  std::optional<runtime::Mutex::Guard> lock;
+  if (append_mutex_.is_locked() && !MOLDAU_MUTANT("appends-not-held-in-a-move"))
+    lock.emplace(co_await append_mutex_.lock());
   const std::shared_ptr<storage::Log> log = log_;
   co_return co_await log->append_as_leader(append);
 }
@@ -273,98 +275,102 @@ task<storage::log_result<bool>> Partition::delete_records_before(Offset offset) 
 }
 
 task<ErrorCode> Partition::wait_deleted(Offset offset, int64_t deadline_us) {
-  constexpr int64_t step_ms = 10;  // followers report their log start offset in each fetch
+  constexpr int64_t poll_interval_ms = 10;  // followers report their log start offset in each fetch
   const auto self = shared_from_this();
-  while (leading_ && leading_->low_watermark(log_->log_start_offset(), *context_.brokers) < offset) {
+  while (leader_state_ && leader_state_->low_watermark(log_->log_start_offset(), *context_.brokers) < offset) {
     if (runtime::Shard::current().now_us() >= deadline_us) co_return ErrorCode::request_timed_out;
-    co_await runtime::sleep_ms(step_ms);
+    co_await runtime::sleep_ms(poll_interval_ms);
   }
-  co_return leading_ ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+  co_return leader_state_ ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
-task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms) {
+task<AppendResult> Partition::append(MutableByteView records, AppendOptions options) {
   const auto self = shared_from_this();
-  AppendAnswer answer;
-  if (!leading_) {
-    answer.error = refusal();
-    co_return answer;
+  AppendResult outcome;
+  if (!leader_state_) {
+    outcome.error = unavailable_error();
+    co_return outcome;
   }
-  if (terms.acks == -1 && is_under_min_isr()) {
-    answer.error = ErrorCode::not_enough_replicas;
-    answer.message = fmt::format("{} of {} replicas are in sync, but min.insync.replicas is {}", leading_->isr_size(),
-                                 leading_->followers().size() + 1, min_insync_replicas_);
-    co_return answer;
+  if (options.acks == -1 && is_under_min_isr()) {
+    outcome.error = ErrorCode::not_enough_replicas;
+    outcome.message =
+        fmt::format("{} of {} replicas are in sync, but min.insync.replicas is {}", leader_state_->isr_size(),
+                    leader_state_->followers().size() + 1, min_insync_replicas_);
+    co_return outcome;
   }
-  const int64_t leadership = ended_leaderships_;
-  auto batch = protocol::single_produced_batch(records, terms.produce_version);
+  const int64_t resignations_before = resignation_count_;
+  auto batch = protocol::single_produced_batch(records, options.produce_version);
   if (!batch) {
-    answer.error = batch.error().code;
-    answer.message = std::move(batch.error().message);
-    co_return answer;
+    outcome.error = batch.error().code;
+    outcome.message = std::move(batch.error().message);
+    co_return outcome;
   }
   auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
                                                .leader_epoch = LeaderEpoch(leader_epoch_),
-                                               .verification_guard = terms.verification_guard,
-                                               .needs_known_producer = terms.needs_known_producer,
-                                               .records_check = terms.records_check});
+                                               .verification_guard = options.verification_guard,
+                                               .needs_known_producer = options.needs_known_producer,
+                                               .records_check = options.records_check});
   if (!appended_info) {
-    answer.error = appended_info.error().code;
-    answer.message = std::move(appended_info.error().message);
-    answer.record_errors = std::move(appended_info.error().record_errors);
-    if (answer.error == ErrorCode::invalid_record || answer.error == ErrorCode::invalid_timestamp)
-      answer.log_start_offset = log_->log_start_offset().value();
-    co_return answer;
+    outcome.error = appended_info.error().code;
+    outcome.message = std::move(appended_info.error().message);
+    outcome.record_errors = std::move(appended_info.error().record_errors);
+    if (outcome.error == ErrorCode::invalid_record || outcome.error == ErrorCode::invalid_timestamp)
+      outcome.log_start_offset = log_->log_start_offset().value();
+    co_return outcome;
   }
-  appended(*appended_info, batch->size());
+  on_append(*appended_info, batch->size());
   // Leadership was lost during the write. The new leader may have different records at these offsets, so the high
   // watermark no longer proves that this batch is committed.
-  if (terms.acks == -1 && leadership != ended_leaderships_ && !MOLDAU_MUTANT("deposed-leader-acknowledges")) {
-    answer.error = ErrorCode::not_leader_or_follower;
-    co_return answer;
+  if (options.acks == -1 && resignations_before != resignation_count_ &&
+      !MOLDAU_MUTANT("deposed-leader-acknowledges")) {
+    outcome.error = ErrorCode::not_leader_or_follower;
+    co_return outcome;
   }
-  co_return co_await answer_appended(*appended_info, terms);
+  co_return co_await complete_append(*appended_info, options);
 }
 
-task<AppendAnswer> Partition::answer_appended(const storage::AppendInfo& info, AppendTerms terms) {
-  AppendAnswer answer;
-  if (terms.acks == -1) {
+task<AppendResult> Partition::complete_append(const storage::AppendInfo& info, AppendOptions options) {
+  AppendResult outcome;
+  if (options.acks == -1) {
     const Offset end = info.last_offset + 1;
     while (log_->high_watermark() < end) {
-      const int64_t look_us = Shard::current().now_us() + context_.session_timeout_ms * 250;  // 1/4 of the timeout
-      answer.error = co_await waiters_.wait(end, std::min(terms.deadline_us, look_us));
-      if (answer.error != ErrorCode::request_timed_out || look_us >= terms.deadline_us) break;
+      const int64_t next_check_us =
+          Shard::current().now_us() + context_.session_timeout_ms * 250;  // 1/4 of the timeout
+      outcome.error = co_await waiters_.wait(end, std::min(options.deadline_us, next_check_us));
+      if (outcome.error != ErrorCode::request_timed_out || next_check_us >= options.deadline_us) break;
       // If this leader has lost contact with both controllers and followers, send the producer to find the new leader.
-      answer.error = may_serve_as_leader() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
-      if (answer.error != ErrorCode::none) break;
+      outcome.error = may_serve_as_leader() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+      if (outcome.error != ErrorCode::none) break;
     }
     // The ISR may have shrunk since the append. The records are in the log, but possibly on fewer than
     // min.insync.replicas replicas.
-    if (answer.error == ErrorCode::none && is_under_min_isr())
-      answer.error = ErrorCode::not_enough_replicas_after_append;
-    if (answer.error != ErrorCode::none) co_return answer;
+    if (outcome.error == ErrorCode::none && is_under_min_isr())
+      outcome.error = ErrorCode::not_enough_replicas_after_append;
+    if (outcome.error != ErrorCode::none) co_return outcome;
   }
-  answer.base_offset = info.first_offset.value();
-  answer.log_append_time_ms = info.log_append_time_ms;
-  answer.log_start_offset = info.log_start_offset.value();
-  co_return answer;
+  outcome.base_offset = info.first_offset.value();
+  outcome.log_append_time_ms = info.log_append_time_ms;
+  outcome.log_start_offset = info.log_start_offset.value();
+  co_return outcome;
 }
 
-task<result<Offset, ErrorCode>> Partition::append_own(MutableByteView batch, LeaderEpoch epoch, OwnAppendTerms terms) {
+task<result<Offset, ErrorCode>> Partition::append_internal(MutableByteView batch, LeaderEpoch epoch,
+                                                           InternalAppendOptions options) {
   const auto self = shared_from_this();
-  if (!leads(epoch)) co_return fail(refusal());
+  if (!is_leader_in(epoch)) co_return fail(unavailable_error());
   const auto info = co_await append_to_log({.records = batch,
                                             .leader_epoch = epoch,
                                             .origin = storage::AppendOrigin::coordinator,
-                                            .verification_guard = terms.verification_guard,
-                                            .transaction_version = terms.transaction_version});
+                                            .verification_guard = options.verification_guard,
+                                            .transaction_version = options.transaction_version});
   if (!info) co_return fail(info.error().code);
-  appended(*info, batch.size());
+  on_append(*info, batch.size());
   co_return info->last_offset + 1;
 }
 
 task<ErrorCode> Partition::wait_committed(Offset end, LeaderEpoch epoch, int64_t deadline_us) {
   const auto self = shared_from_this();
-  if (!leads(epoch) || log_->is_offline()) co_return refusal();
+  if (!is_leader_in(epoch) || log_->is_offline()) co_return unavailable_error();
   if (log_->high_watermark() >= end) co_return ErrorCode::none;
   co_return co_await waiters_.wait(end, deadline_us);
 }
@@ -372,137 +378,139 @@ task<ErrorCode> Partition::wait_committed(Offset end, LeaderEpoch epoch, int64_t
 // --- reading ---
 
 // An in-sync replica is never throttled, or it would drop out of the ISR (KIP-73).
-bool Partition::holds_back(int32_t follower) const {
-  if (!is_throttled_as_leader_ || !leading_ || !context_.throttle->is_exceeded(Shard::current().now_us())) return false;
-  return std::ranges::none_of(leading_->followers(), [follower](const replication::Follower& known) {
-    return known.broker == follower && known.is_in_isr;
+bool Partition::should_throttle(int32_t follower) const {
+  if (!is_throttled_as_leader_ || !leader_state_ || !context_.throttle->is_exceeded(Shard::current().now_us()))
+    return false;
+  return std::ranges::none_of(leader_state_->followers(), [follower](const replication::Follower& replica) {
+    return replica.broker == follower && replica.is_in_isr;
   });
 }
 
-task<bool> Partition::is_leader_beyond_doubt() {
-  constexpr int64_t step_ms = 20;
-  if (context_.current_since_us == nullptr || MOLDAU_MUTANT("cut-off-leader-resets-readers")) co_return true;
-  const int64_t came_us = Shard::current().now_us();
-  while (leading_ && *context_.current_since_us < came_us) {
-    if (Shard::current().now_us() - came_us > context_.session_timeout_ms * 1000) co_return false;
-    co_await runtime::sleep_ms(step_ms);
+task<bool> Partition::confirm_leadership() {
+  constexpr int64_t poll_interval_ms = 20;
+  if (context_.metadata_caught_up_us == nullptr || MOLDAU_MUTANT("cut-off-leader-resets-readers")) co_return true;
+  const int64_t start_us = Shard::current().now_us();
+  while (leader_state_ && *context_.metadata_caught_up_us < start_us) {
+    if (Shard::current().now_us() - start_us > context_.session_timeout_ms * 1000) co_return false;
+    co_await runtime::sleep_ms(poll_interval_ms);
   }
-  co_return leading_.has_value();
+  co_return leader_state_.has_value();
 }
 
-task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
+task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   const auto self = shared_from_this();
   // A consumer that is ahead of this log may have read from a new leader that this broker does not know about yet.
   // OFFSET_OUT_OF_RANGE would make it reset its position.
-  if (!terms.follower && leading_ && offset > log_->log_end_offset() && !co_await is_leader_beyond_doubt())
-    co_return ReadAnswer{.error = refusal()};
+  if (!options.follower && leader_state_ && offset > log_->log_end_offset() && !co_await confirm_leadership())
+    co_return ReadResult{.error = unavailable_error()};
   const std::shared_ptr<storage::Log> log = log_;
   // During log comparison (unclean_shutdown.h), a corrupt log may extend the other broker's log, but must never make it
   // truncate.
-  const bool is_in_doubt = !leading_ && log->damage().needs_truncation();
-  if (is_in_doubt && !terms.follower) co_return ReadAnswer{.error = refusal()};
-  ReadAnswer answer{.high_watermark = log->high_watermark().value(),
-                    .last_stable_offset = log->last_stable_offset().value(),
-                    .log_start_offset = log->log_start_offset().value()};
-  if (terms.last_fetched_epoch >= 0) {
-    const auto end = log->end_offset_for_epoch(LeaderEpoch(terms.last_fetched_epoch));
+  const bool is_corrupt = !leader_state_ && log->corruption().needs_truncation();
+  if (is_corrupt && !options.follower) co_return ReadResult{.error = unavailable_error()};
+  ReadResult outcome{.high_watermark = log->high_watermark().value(),
+                     .last_stable_offset = log->last_stable_offset().value(),
+                     .log_start_offset = log->log_start_offset().value()};
+  if (options.last_fetched_epoch >= 0) {
+    const auto end = log->end_offset_for_epoch(LeaderEpoch(options.last_fetched_epoch));
     // The fetcher's epoch is newer than any in this log, so it has to look up this log's end offset.
-    if (!end) co_return ReadAnswer{.error = ErrorCode::offset_out_of_range};
+    if (!end) co_return ReadResult{.error = ErrorCode::offset_out_of_range};
     // KIP-101, KIP-279: the logs have diverged if this log lacks the fetcher's last epoch or ends it before the fetch
     // offset. Offsets alone cannot show this, because different leaders may write different records at the same offset.
-    if (end->epoch.value() < terms.last_fetched_epoch || end->end_offset < offset) {
-      if (is_in_doubt) co_return ReadAnswer{.error = refusal()};
-      answer.divergence = Divergence{end->epoch.value(), end->end_offset.value()};
-      co_return answer;
+    if (end->epoch.value() < options.last_fetched_epoch || end->end_offset < offset) {
+      if (is_corrupt) co_return ReadResult{.error = unavailable_error()};
+      outcome.diverging_epoch = DivergingEpoch{end->epoch.value(), end->end_offset.value()};
+      co_return outcome;
     }
   }
-  const bool reads_all = terms.follower || MOLDAU_MUTANT("uncommitted-records-read");
-  const auto isolation = reads_all              ? storage::ReadIsolation::log_end
-                         : terms.read_committed ? storage::ReadIsolation::committed
-                                                : storage::ReadIsolation::high_watermark;
-  if (terms.follower && holds_back(terms.follower->broker)) {
-    terms.max_bytes = 0;
-    terms.at_least_one = false;
+  const bool reads_all = options.follower || MOLDAU_MUTANT("uncommitted-records-read");
+  const auto isolation = reads_all                ? storage::ReadIsolation::log_end
+                         : options.read_committed ? storage::ReadIsolation::committed
+                                                  : storage::ReadIsolation::high_watermark;
+  if (options.follower && should_throttle(options.follower->broker)) {
+    options.max_bytes = 0;
+    options.min_one_batch = false;
   }
-  const auto limit = static_cast<uint32_t>(std::min<uint64_t>(terms.max_bytes, INT32_MAX));
+  const auto limit = static_cast<uint32_t>(std::min<uint64_t>(options.max_bytes, INT32_MAX));
   const int32_t epoch = leader_epoch_;
   // Another replica is fetching its missing records. It truncates fully if this log starts after its log end offset.
-  const bool is_leaderless = terms.follower && leader_id_ == metadata::no_leader;
+  const bool is_leaderless = options.follower && leader_id_ == metadata::no_leader;
   if (is_leaderless) offset = std::max(offset, log->log_start_offset());
-  if (auto tail = log->read_tail(offset, std::min(terms.max_bytes, terms.max_copied_bytes), isolation)) {
-    answer.size_bytes = tail->size();
-    answer.bytes = std::move(*tail);
+  if (auto tail = log->read_tail(offset, std::min(options.max_bytes, options.max_copied_bytes), isolation)) {
+    outcome.size_bytes = tail->size();
+    outcome.bytes = std::move(*tail);
   } else {
-    auto read = co_await log->read(offset, limit, terms.at_least_one, isolation);
-    if (!read) co_return ReadAnswer{.error = read.error().code};
-    answer.aborted = std::move(read->aborted);
+    auto read = co_await log->read(offset, limit, options.min_one_batch, isolation);
+    if (!read) co_return ReadResult{.error = read.error().code};
+    outcome.aborted = std::move(read->aborted);
     if (read->file && read->size_bytes > 0 && !read->is_first_batch_incomplete) {
-      answer.file = std::move(read->file);
-      answer.position = read->position;
-      answer.size_bytes = read->size_bytes;
+      outcome.file = std::move(read->file);
+      outcome.position = read->position;
+      outcome.size_bytes = read->size_bytes;
     }
   }
-  if (terms.follower && !is_leaderless) {
+  if (options.follower && !is_leaderless) {
     // The fetch offset was validated in `epoch`. The log may have been truncated since, so the offset must not count
     // toward the high watermark in a later epoch.
-    if (!leads(LeaderEpoch(epoch))) co_return ReadAnswer{.error = ErrorCode::not_leader_or_follower};
-    if (const ErrorCode error = note_fetch(*terms.follower, offset); error != ErrorCode::none)
-      co_return ReadAnswer{.error = error};
+    if (!is_leader_in(LeaderEpoch(epoch))) co_return ReadResult{.error = ErrorCode::not_leader_or_follower};
+    if (const ErrorCode error = update_follower_fetch_state(*options.follower, offset); error != ErrorCode::none)
+      co_return ReadResult{.error = error};
   }
-  answer.is_idle = answer.size_bytes == 0 && is_idle_at(offset, terms);
-  answer.high_watermark = log->high_watermark().value();
-  answer.last_stable_offset = log->last_stable_offset().value();
-  answer.log_start_offset = log->log_start_offset().value();
-  if (terms.follower && is_throttled_as_leader_ && answer.size_bytes > 0)
-    context_.throttle->record(answer.size_bytes, Shard::current().now_us());
-  co_return answer;
+  outcome.is_idle = outcome.size_bytes == 0 && is_idle_at(offset, options);
+  outcome.high_watermark = log->high_watermark().value();
+  outcome.last_stable_offset = log->last_stable_offset().value();
+  outcome.log_start_offset = log->log_start_offset().value();
+  if (options.follower && is_throttled_as_leader_ && outcome.size_bytes > 0)
+    context_.throttle->record(outcome.size_bytes, Shard::current().now_us());
+  co_return outcome;
 }
 
-ErrorCode Partition::note_fetch(const FollowerIdentity& follower, Offset offset) {
+ErrorCode Partition::update_follower_fetch_state(const FollowerIdentity& follower, Offset offset) {
   const replication::FollowerFetch fetch{.broker = follower.broker,
                                          .broker_epoch = follower.broker_epoch,
                                          .offset = offset,
                                          .log_start = follower.log_start};
   // If this fetch is stale, wake the follower's current fetch session so that it reports its offset again.
-  if (leading_->is_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
+  if (leader_state_->is_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
     fire(follower_watches_, follower.watch);
-  const ErrorCode error = leading_->fetched(fetch, Shard::current().now_ms(), *context_.brokers);
+  const ErrorCode error = leader_state_->on_fetch(fetch, Shard::current().now_ms(), *context_.brokers);
   if (error == ErrorCode::none) check_isr();
   return error;
 }
 
-bool Partition::is_idle_at(Offset offset, const ReadTerms& terms) const {
+bool Partition::is_idle_at(Offset offset, const ReadOptions& options) const {
   if (MOLDAU_MUTANT("unread-records-count-as-idle")) return true;
-  if (!terms.follower) return offset >= (terms.read_committed ? log_->last_stable_offset() : log_->high_watermark());
+  if (!options.follower)
+    return offset >= (options.read_committed ? log_->last_stable_offset() : log_->high_watermark());
   const Offset end = log_->log_end_offset();
   if (MOLDAU_MUTANT("follower-idle-before-commit")) return offset >= end;
   // Until all records are committed, the follower still needs a high watermark update, and its fetches trigger ISR
   // checks.
-  return leading_ && offset >= end && log_->high_watermark() >= end && leading_->is_isr_at_log_end();
+  return leader_state_ && offset >= end && log_->high_watermark() >= end && leader_state_->is_isr_at_log_end();
 }
 
-ErrorCode Partition::error_for_consumer(ErrorCode of_read) const {
-  const bool has_other_replica = !leading_ || leading_->isr_size() > 1;
-  const bool will_pass = of_read == ErrorCode::corrupt_message && has_other_replica && !is_beyond_repair_;
-  return will_pass ? ErrorCode::not_leader_or_follower : of_read;
+ErrorCode Partition::error_for_consumer(ErrorCode read_error) const {
+  const bool has_other_replica = !leader_state_ || leader_state_->isr_size() > 1;
+  const bool is_transient = read_error == ErrorCode::corrupt_message && has_other_replica && !is_beyond_repair_;
+  return is_transient ? ErrorCode::not_leader_or_follower : read_error;
 }
 
 // --- watches ---
 
 void Partition::observe_log() {
   log_->set_tail_cache(context_.tail_cache);
-  log_->set_observer([this] { announce_changes(); });
-  announce_changes();
+  log_->set_observer([this] { publish_changes(); });
+  publish_changes();
 }
 
 // Compares snapshots instead of relying on callers, so that no code path that changes the log can miss a wakeup.
-void Partition::announce_changes() {
+void Partition::publish_changes() {
   const VisibleLog now{.start = log_->log_start_offset(),
                        .last_stable = log_->last_stable_offset(),
                        .high_watermark = log_->high_watermark(),
                        .end = log_->log_end_offset(),
-                       .needs_truncation = log_->damage().needs_truncation()};
-  const VisibleLog before = std::exchange(announced_, now);
+                       .needs_truncation = log_->corruption().needs_truncation()};
+  const VisibleLog before = std::exchange(published_, now);
   const bool has_new_start = now.start != before.start && !MOLDAU_MUTANT("log-start-not-announced");
   if (has_new_start || now.end < before.end || now.needs_truncation != before.needs_truncation) return fire_watches();
   const bool has_committed = now.high_watermark != before.high_watermark || now.last_stable != before.last_stable;
@@ -511,16 +519,16 @@ void Partition::announce_changes() {
   if (has_committed && !MOLDAU_MUTANT("commit-not-announced")) fire(watches_);
 }
 
-void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool of_follower) {
-  Watches& watches = of_follower ? follower_watches_ : watches_;
+void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool is_follower) {
+  Watches& watches = is_follower ? follower_watches_ : watches_;
   // Completed fetches do not unregister their watches. Purge them before the vector reallocates.
-  if (watches.size() == watches.capacity()) std::erase_if(watches, [](const auto& held) { return held->is_over(); });
+  if (watches.size() == watches.capacity()) std::erase_if(watches, [](const auto& held) { return held->is_done(); });
   watches.push_back(std::move(watch));
 }
 
 void Partition::fire(Watches& watches, const PartitionWatch* except) {
   for (const auto& watch : watches)
-    if (watch.get() != except && !watch->is_over()) watch->fire();
+    if (watch.get() != except && !watch->is_done()) watch->fire();
   std::erase_if(watches, [except](const auto& watch) { return watch.get() != except; });
 }
 

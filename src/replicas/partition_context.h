@@ -26,7 +26,7 @@ struct PartitionMetrics {
 struct LeadershipContext {
   replication::LeaderOptions options;
   // When this node's metadata was last known to be up to date, and how long after that another leader may be elected.
-  const std::atomic<int64_t>* current_since_us = nullptr;
+  const std::atomic<int64_t>* metadata_caught_up_us = nullptr;
   int64_t session_timeout_ms = 9'000;
   const replication::Brokers* brokers = nullptr;
   ReplicationThrottle* throttle = nullptr;                                // leader-side quota; may be null

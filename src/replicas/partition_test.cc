@@ -38,7 +38,7 @@ storage::LogOptions log_options(Environment& environment, storage::OpenFiles& op
   return options;
 }
 
-class NoOthers final : public replication::Brokers {
+class NoOtherBrokers final : public replication::Brokers {
   [[nodiscard]] std::optional<replication::BrokerRegistration> find(int32_t) const override { return std::nullopt; }
 };
 
@@ -46,44 +46,44 @@ constexpr int32_t self = 1;
 
 // The partition t-0 with moldau.durable.acks: it acknowledges records once they are durable.
 struct PartitionWorld {
-  NoOthers others;
+  NoOtherBrokers others;
   LeadershipContext context{
       .options = {.broker = self}, .brokers = &others, .propose_isr = [](const auto&, const auto&) {}};
   MetricRegistry metrics;
   std::shared_ptr<Partition> partition;
-  std::optional<AppendAnswer> answer;  // result of append()
+  std::optional<AppendResult> append_result;  // result of append()
   runtime::Scope clients;
   Bytes batch = one_record();
 
   // Makes this broker the leader. By default it is the only replica.
-  void lead(int32_t leader_epoch, int32_t partition_epoch, std::vector<int32_t> replicas = {self},
-            std::vector<int32_t> isr = {self}) const {
+  void become_leader(int32_t leader_epoch, int32_t partition_epoch, std::vector<int32_t> replicas = {self},
+                     std::vector<int32_t> isr = {self}) const {
     metadata::Partition state;
     state.replicas = std::move(replicas);
     state.isr = std::move(isr);
     state.leader = self;
     state.leader_epoch = leader_epoch;
     state.partition_epoch = partition_epoch;
-    (void)partition->take_state(state);
+    (void)partition->apply_state(state);
   }
   void append(int16_t acks, int64_t deadline_us = INT64_MAX) {
     clients.spawn(append_as_client(*this, acks, deadline_us));
   }
   static task<void> append_as_client(PartitionWorld& world, int16_t acks, int64_t deadline_us) {
-    world.answer =
+    world.append_result =
         co_await world.partition->append(world.batch, {.acks = acks, .produce_version = 9, .deadline_us = deadline_us});
   }
   // Returns when the record is in the log, but not necessarily flushed.
-  task<void> appended() const {
+  task<void> wait_for_append() const {
     runtime::Signal never;
     while (partition->log().log_end_offset() == Offset(0))
       co_await never.wait_until(runtime::Shard::current().now_us() + 1);
   }
 };
 
-using Story = task<void> (*)(PartitionWorld&);
+using PartitionScenario = task<void> (*)(PartitionWorld&);
 
-task<void> tell(Environment& environment, Story story, bool& done) {
+task<void> run_partition_scenario(Environment& environment, PartitionScenario scenario, bool& done) {
   EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
   storage::OpenFiles open_files(environment.files(), 16);
   const auto health = std::make_shared<storage::DirectoryHealth>("/data");
@@ -99,9 +99,9 @@ task<void> tell(Environment& environment, Story story, bool& done) {
                                   PartitionMetrics{.bytes_in = world.metrics.shared_counter("bytes", "", {}),
                                                    .records_in = world.metrics.shared_counter("records", "", {})},
                                   world.context);
-  world.lead(0, 0);
-  world.partition->set_commits(&commits);
-  co_await story(world);
+  world.become_leader(0, 0);
+  world.partition->set_group_commit(&commits);
+  co_await scenario(world);
   co_await world.clients.join();
   co_await commits.stop();
   world.partition.reset();
@@ -109,53 +109,55 @@ task<void> tell(Environment& environment, Story story, bool& done) {
   done = true;
 }
 
-void with_partition(Story story) {
+void with_partition(PartitionScenario scenario) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& node = world.add_node("node");
-  node.disk_faults.later = 1;  // each operation takes some time
+  node.disk_faults.deferred = 1;  // each operation takes some time
   bool done = false;
-  world.boot(node, [story, &done](Environment& environment) { return tell(environment, story, done); });
+  world.boot(node, [scenario, &done](Environment& environment) {
+    return run_partition_scenario(environment, scenario, done);
+  });
   EXPECT_TRUE(world.run_until([&done] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 
 TEST(Partition, a_producer_waits_until_its_records_are_durable) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);
-    co_await world.appended();
-    EXPECT_FALSE(world.answer);
+    co_await world.wait_for_append();
+    EXPECT_FALSE(world.append_result);
     EXPECT_EQ(world.partition->log().high_watermark(), Offset(0));
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::none);
-    EXPECT_EQ(world.answer->base_offset, 0);
+    EXPECT_EQ(world.append_result->error, ErrorCode::none);
+    EXPECT_EQ(world.append_result->base_offset, 0);
     EXPECT_EQ(world.partition->log().high_watermark(), Offset(1));
   });
 }
 
 TEST(Partition, consumer_does_not_read_uncommitted_records) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    const ReadTerms terms{.max_bytes = 1000, .at_least_one = true};
+    const ReadOptions options{.max_bytes = 1000, .min_one_batch = true};
     world.append(-1);
-    co_await world.appended();
-    EXPECT_EQ((co_await world.partition->read(Offset(0), terms)).size_bytes, 0U);
+    co_await world.wait_for_append();
+    EXPECT_EQ((co_await world.partition->read(Offset(0), options)).size_bytes, 0U);
     co_await world.clients.join();
-    EXPECT_GT((co_await world.partition->read(Offset(0), terms)).size_bytes, 0U);
+    EXPECT_GT((co_await world.partition->read(Offset(0), options)).size_bytes, 0U);
   });
 }
 
 // As above, but using the topic's flush.messages instead of group commit.
 TEST(Partition, hides_unflushed_records_with_flush_messages) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    world.partition->set_commits(nullptr);
+    world.partition->set_group_commit(nullptr);
     storage::LogConfig config = world.partition->log().config();
     config.flush_messages = 1;
     world.partition->log().update_config(config);
     world.append(-1);
-    co_await world.appended();
+    co_await world.wait_for_append();
     world.partition->check_isr();  // reevaluates the high watermark during the flush
-    EXPECT_FALSE(world.answer);
+    EXPECT_FALSE(world.append_result);
     EXPECT_EQ(world.partition->log().high_watermark(), Offset(0));
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::none);
+    EXPECT_EQ(world.append_result->error, ErrorCode::none);
     EXPECT_EQ(world.partition->log().high_watermark(), Offset(1));
   });
 }
@@ -166,14 +168,14 @@ TEST(Partition, min_insync_replicas_is_capped_at_replication_factor) {
     world.partition->set_min_insync_replicas(2);
     world.append(-1);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::none) << world.answer->message;
-    world.lead(0, 1, {self, 2, 3});
+    EXPECT_EQ(world.append_result->error, ErrorCode::none) << world.append_result->message;
+    world.become_leader(0, 1, {self, 2, 3});
     world.append(-1);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::not_enough_replicas);
+    EXPECT_EQ(world.append_result->error, ErrorCode::not_enough_replicas);
     world.append(1);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::none);
+    EXPECT_EQ(world.append_result->error, ErrorCode::none);
   });
 }
 
@@ -181,60 +183,60 @@ TEST(Partition, min_insync_replicas_is_capped_at_replication_factor) {
 TEST(Partition, sole_isr_member_serves_without_controller_only_if_no_other_replica_is_eligible) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const std::atomic<int64_t> long_ago{0};
-    world.context.current_since_us = &long_ago;
-    world.lead(1, 1, {self, 2, 3});
+    world.context.metadata_caught_up_us = &long_ago;
+    world.become_leader(1, 1, {self, 2, 3});
     EXPECT_TRUE(world.partition->may_serve_as_leader()) << "it was just elected";
     co_await runtime::sleep_ms(world.context.session_timeout_ms + 1);
     world.partition->set_min_insync_replicas(1);
     EXPECT_TRUE(world.partition->may_serve_as_leader());
     world.partition->set_min_insync_replicas(2);
     EXPECT_FALSE(world.partition->may_serve_as_leader());
-    world.context.current_since_us = nullptr;
+    world.context.metadata_caught_up_us = nullptr;
   });
 }
 
 TEST(Partition, producer_does_not_wait_on_isolated_leader) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const std::atomic<int64_t> long_ago{0};
-    world.context.current_since_us = &long_ago;
-    world.lead(1, 1, {self, 2}, {self, 2});
-    const int64_t began_ms = runtime::Shard::current().now_ms();
+    world.context.metadata_caught_up_us = &long_ago;
+    world.become_leader(1, 1, {self, 2}, {self, 2});
+    const int64_t start_ms = runtime::Shard::current().now_ms();
     world.append(-1, runtime::Shard::current().now_us() + 10 * world.context.session_timeout_ms * 1000);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::not_leader_or_follower);
-    EXPECT_LT(runtime::Shard::current().now_ms() - began_ms, 2 * world.context.session_timeout_ms);
-    world.context.current_since_us = nullptr;
+    EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower);
+    EXPECT_LT(runtime::Shard::current().now_ms() - start_ms, 2 * world.context.session_timeout_ms);
+    world.context.metadata_caught_up_us = nullptr;
   });
 }
 
 // Otherwise a consumer that has read from the new leader would reset its offset, and skip or reprocess records.
 TEST(Partition, only_confirmed_leader_returns_offset_out_of_range) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    std::atomic<int64_t> current_since_us{0};
-    world.context.current_since_us = &current_since_us;
-    world.lead(1, 1, {self, 2});
+    std::atomic<int64_t> metadata_caught_up_us{0};
+    world.context.metadata_caught_up_us = &metadata_caught_up_us;
+    world.become_leader(1, 1, {self, 2});
     const auto read = [&] { return world.partition->read(Offset(5), {.max_bytes = 1000}); };
     EXPECT_EQ((co_await read()).error, ErrorCode::not_leader_or_follower);
-    current_since_us = INT64_MAX;
+    metadata_caught_up_us = INT64_MAX;
     EXPECT_EQ((co_await read()).error, ErrorCode::offset_out_of_range);
-    world.context.current_since_us = nullptr;
+    world.context.metadata_caught_up_us = nullptr;
   });
 }
 
 TEST(Partition, pending_produce_survives_epoch_bump_only_without_intervening_leader) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);
-    co_await world.appended();
-    world.lead(1, 1);
+    co_await world.wait_for_append();
+    world.become_leader(1, 1);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::none);
+    EXPECT_EQ(world.append_result->error, ErrorCode::none);
     world.append(-1);
     runtime::Signal never;
     while (world.partition->log().log_end_offset() == Offset(1))
       co_await never.wait_until(runtime::Shard::current().now_us() + 1);
-    world.lead(3, 3);  // another broker may have led in epoch 2
+    world.become_leader(3, 3);  // another broker may have led in epoch 2
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::not_leader_or_follower);
+    EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower);
   });
 }
 
@@ -244,14 +246,14 @@ TEST(Partition, produce_is_not_acknowledged_after_leadership_is_lost_and_regaine
     runtime::Signal never;
     for (int64_t delay_us = 0;; ++delay_us) {  // until the append completes within the delay
       world.batch = one_record();
-      world.answer.reset();
+      world.append_result.reset();
       world.append(-1);
       co_await never.wait_until(runtime::Shard::current().now_us() + delay_us);
-      if (world.answer) break;
+      if (world.append_result) break;
       epoch += 2;  // another broker may have led in between
-      world.lead(epoch, epoch);
+      world.become_leader(epoch, epoch);
       co_await world.clients.join();
-      EXPECT_EQ(world.answer->error, ErrorCode::not_leader_or_follower) << "after " << delay_us << " us";
+      EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower) << "after " << delay_us << " us";
     }
   });
 }
@@ -268,8 +270,8 @@ TEST(Partition, leader_epoch_starts_after_last_write_of_previous_epoch) {
     metadata::Partition next;
     next.leader = self;
     next.leader_epoch = 1;
-    co_await world.partition->end_earlier_terms(next);
-    world.lead(1, 1);
+    co_await world.partition->fence_earlier_epochs(next);
+    world.become_leader(1, 1);
     EXPECT_EQ(log.log_end_offset(), Offset(2));
     EXPECT_EQ(log.end_offset_for_epoch(LeaderEpoch(0))->end_offset, Offset(2));
     EXPECT_FALSE(world.partition->knows_high_watermark());
@@ -287,7 +289,7 @@ TEST(Partition, new_follower_keeps_epoch_of_its_last_record) {
     metadata::Partition next;
     next.leader = 2;
     next.leader_epoch = next.partition_epoch = 1;
-    EXPECT_EQ(world.partition->take_state(next), Partition::Change::became_follower);
+    EXPECT_EQ(world.partition->apply_state(next), Partition::RoleChange::became_follower);
     EXPECT_EQ(world.partition->log().latest_epoch(), LeaderEpoch(0));
   });
 }
@@ -299,9 +301,9 @@ TEST(Partition, deposed_leader_stops_writing) {
     metadata::Partition next;
     next.leader = 2;
     next.leader_epoch = next.partition_epoch = 1;
-    EXPECT_EQ(world.partition->take_state(next), Partition::Change::became_follower);
+    EXPECT_EQ(world.partition->apply_state(next), Partition::RoleChange::became_follower);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::not_leader_or_follower);
+    EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower);
     EXPECT_EQ(world.partition->log().log_end_offset(), Offset(0));
   });
 }
@@ -309,12 +311,12 @@ TEST(Partition, deposed_leader_stops_writing) {
 TEST(Partition, pending_produce_fails_with_not_leader_when_partition_is_retired) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);
-    co_await world.appended();
+    co_await world.wait_for_append();
     world.partition->retire();
     co_await world.clients.join();
     EXPECT_EQ(world.partition->log().high_watermark(), Offset(0));  // it did not wait for the flush
-    EXPECT_EQ(world.answer->error, ErrorCode::not_leader_or_follower);
-    EXPECT_EQ(world.answer->base_offset, -1);
+    EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower);
+    EXPECT_EQ(world.append_result->base_offset, -1);
   });
 }
 
@@ -323,9 +325,9 @@ TEST(Partition, retired_partition_does_not_acknowledge_unflushed_records) {
     world.partition->retire();
     world.append(-1);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::not_leader_or_follower);
-    Bytes own = one_record();
-    const auto appended = co_await world.partition->append_own(own, LeaderEpoch(0));
+    EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower);
+    Bytes internal_batch = one_record();
+    const auto appended = co_await world.partition->append_internal(internal_batch, LeaderEpoch(0));
     EXPECT_FALSE(appended);
     if (!appended) EXPECT_EQ(appended.error(), ErrorCode::not_leader_or_follower);
   });
@@ -339,7 +341,7 @@ TEST(Partition, an_append_after_the_topics_metrics_were_retired_is_harmless) {
     world.metrics.retire("records", {});
     world.append(1);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::not_leader_or_follower);
+    EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower);
     EXPECT_EQ(world.metrics.counter("records", "").value(), 0U);  // a new topic with this name starts at 0
   });
 }
@@ -348,15 +350,15 @@ TEST(Partition, retiring_partition_wakes_pending_and_late_fetches) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const auto waiting = std::make_shared<FetchWatch>(runtime::Shard::current());
     world.partition->add_watch(waiting, false);
-    EXPECT_FALSE(waiting->is_over());
+    EXPECT_FALSE(waiting->is_done());
     world.partition->retire();
-    EXPECT_TRUE(waiting->is_over());
+    EXPECT_TRUE(waiting->is_done());
     // A fetch that looked up the partition earlier but adds its watch only now is woken when the partition is
     // destroyed.
     const auto late = std::make_shared<FetchWatch>(runtime::Shard::current());
     world.partition->add_watch(late, false);
     world.partition.reset();
-    EXPECT_TRUE(late->is_over());
+    EXPECT_TRUE(late->is_done());
     co_return;
   });
 }
@@ -365,13 +367,13 @@ TEST(Partition, a_producer_gets_request_timed_out_at_its_deadline) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1, runtime::Shard::current().now_us() + 1);
     co_await world.clients.join();
-    EXPECT_EQ(world.answer->error, ErrorCode::request_timed_out);
+    EXPECT_EQ(world.append_result->error, ErrorCode::request_timed_out);
   });
 }
 
 TEST(Partition, mismatched_leader_epoch_is_fenced_or_unknown) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    world.lead(3, 1);
+    world.become_leader(3, 1);
     EXPECT_EQ(world.partition->check_leader_epoch(3), ErrorCode::none);
     EXPECT_EQ(world.partition->check_leader_epoch(-1), ErrorCode::none);
     EXPECT_EQ(world.partition->check_leader_epoch(2), ErrorCode::fenced_leader_epoch);
@@ -399,41 +401,41 @@ std::shared_ptr<FetchWatch> watch_as_follower(const PartitionWorld& world) {
 
 TEST(Partition, isr_shrink_wakes_follower_fetch) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    world.lead(1, 1, {self, 2}, {self, 2});
+    world.become_leader(1, 1, {self, 2}, {self, 2});
     const auto watch = watch_as_follower(world);
-    world.lead(1, 2, {self, 2}, {self});
-    EXPECT_TRUE(watch->is_over());
+    world.become_leader(1, 2, {self, 2}, {self});
+    EXPECT_TRUE(watch->is_done());
     co_return;
   });
 }
 
 TEST(Partition, stale_fetch_makes_follower_session_report_its_offset_again) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    world.lead(1, 1, {self, 2}, {self, 2});
+    world.become_leader(1, 1, {self, 2}, {self, 2});
     world.append(-1);
-    co_await world.appended();
-    const ReadTerms terms{.max_bytes = 1000, .follower = FollowerIdentity{.broker = 2}};
-    (void)co_await world.partition->read(Offset(1), terms);
+    co_await world.wait_for_append();
+    const ReadOptions options{.max_bytes = 1000, .follower = FollowerIdentity{.broker = 2}};
+    (void)co_await world.partition->read(Offset(1), options);
     co_await world.clients.join();
     const auto watch = watch_as_follower(world);
-    EXPECT_TRUE((co_await world.partition->read(Offset(1), terms)).is_idle);
-    EXPECT_FALSE(watch->is_over());
-    (void)co_await world.partition->read(Offset(0), terms);
-    EXPECT_TRUE(watch->is_over());
+    EXPECT_TRUE((co_await world.partition->read(Offset(1), options)).is_idle);
+    EXPECT_FALSE(watch->is_done());
+    (void)co_await world.partition->read(Offset(0), options);
+    EXPECT_TRUE(watch->is_done());
   });
 }
 
 TEST(Partition, a_commit_wakes_followers_only_if_consumers_read_from_them) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    world.lead(1, 1, {self, 2}, {self, 2});
+    world.become_leader(1, 1, {self, 2}, {self, 2});
     for (const int64_t end : {1, 2}) {
-      if (end == 2) world.partition->note_follower_reader();
+      if (end == 2) world.partition->record_follower_reader();
       world.append(-1);
       co_await runtime::sleep_ms(1000);
       const auto watch = watch_as_follower(world);
       (void)co_await world.partition->read(Offset(end), {.follower = FollowerIdentity{.broker = 2}});
       co_await world.clients.join();
-      EXPECT_EQ(watch->is_over(), end == 2);
+      EXPECT_EQ(watch->is_done(), end == 2);
     }
   });
 }

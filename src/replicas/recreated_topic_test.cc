@@ -39,27 +39,27 @@ TEST(RecreatedTopic, does_not_inherit_old_log_start_offset) {
 
 // Clients that still use a deleted topic auto-create it again immediately. The old and new partitions may be on
 // different shards.
-task<void> want(TestBroker& broker, const bool& is_over) {
+task<void> keep_auto_creating(TestBroker& broker, const bool& is_done) {
   protocol::MetadataRequest request;
   request.topics.emplace().emplace_back().name = "t";
   request.allow_auto_topic_creation = true;
-  while (!is_over) {
-    (void)co_await broker.ask<protocol::MetadataResponse>(request);
+  while (!is_done) {
+    (void)co_await broker.send<protocol::MetadataResponse>(request);
     co_await runtime::sleep_ms(1);
   }
 }
 TEST(RecreatedTopic, can_be_recreated_while_deletion_is_in_progress) {
   Machine machine(1, 4);
   machine.run([](TestBroker& broker) -> task<void> {
-    bool is_over = false;
+    bool is_done = false;
     runtime::Scope clients;
-    for (int i = 0; i < 3; ++i) clients.spawn(want(broker, is_over));
+    for (int i = 0; i < 3; ++i) clients.spawn(keep_auto_creating(broker, is_done));
     for (int i = 0; i < 50; ++i) {
       protocol::DeleteTopicsRequest request;
       request.topics.emplace_back().name = "t";
-      (void)co_await broker.ask<protocol::DeleteTopicsResponse>(request);
+      (void)co_await broker.send<protocol::DeleteTopicsResponse>(request);
     }
-    is_over = true;
+    is_done = true;
     co_await clients.join();
     for (const auto& directory : broker.broker().replicas.directories->directories())
       EXPECT_FALSE(directory->is_offline()) << directory->path();

@@ -19,7 +19,7 @@ class Repairer {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  runtime::PerShard<ShardRepairer> parts_;
+  runtime::PerShard<ShardRepairer> per_shard_;
 };
 
 }  // namespace moldau::replicas

@@ -33,10 +33,10 @@ bool is_session_error(ErrorCode error) {
 
 // Returns a topic's entry in a request, creating it if needed.
 template <class Topics>
-auto& entry_of(Topics& topics, std::map<Uuid, size_t>& places, const Uuid& topic_id) {
-  const auto [place, is_new] = places.emplace(topic_id, topics.size());
+auto& entry_of(Topics& topics, std::map<Uuid, size_t>& indexes, const Uuid& topic_id) {
+  const auto [entry, is_new] = indexes.emplace(topic_id, topics.size());
   if (is_new) topics.emplace_back().topic_id = topic_id;
-  return topics[place->second];
+  return topics[entry->second];
 }
 
 }  // namespace
@@ -45,13 +45,13 @@ ReplicaFetcher::ReplicaFetcher(ReplicaShard& shard, int32_t leader) : shard_(sha
   background_.spawn(run());
 }
 
-void ReplicaFetcher::request_exchange(Shard& home, FollowedPartitions& partitions) {
-  const auto [entry, is_new] = members_.try_emplace(home.index(), Member{.home = &home, .partitions = &partitions});
+void ReplicaFetcher::request_exchange(Shard& owner, FollowedPartitions& partitions) {
+  const auto [entry, is_new] = members_.try_emplace(owner.index(), Member{.owner = &owner, .partitions = &partitions});
   if (is_new)
     entry->second.exchange.list_offset = [this](const protocol::ListOffsetsRequest& request) {
       return runtime::call_on(shard_.shard, [this, request] { return list_offset(request); });
     };
-  entry->second.has_requested = true;
+  entry->second.needs_exchange = true;
   changed_.notify_all();
   if (std::exchange(may_interrupt_, false) && !MOLDAU_MUTANT("new-follower-waits-for-fetch"))
     background_.spawn(interrupt());
@@ -78,7 +78,7 @@ task<void> ReplicaFetcher::run() {
                total(&FetchExchange::in_session_count) > 0 || !request.forgotten_topics_data.empty()) {
       co_await fetch(std::move(request));
     } else {
-      unanswered_.reset();
+      pending_response_.reset();
       co_await wait_for_work(INT32_MAX);
     }
   }
@@ -91,10 +91,11 @@ task<void> ReplicaFetcher::exchange() {
     exchange.positions.clear();
     exchange.forgotten.clear();
     exchange.is_full = session_epoch_ == 0;
-    const bool has_requested = std::exchange(member.has_requested, false);
-    if (!has_requested && !exchange.is_full && !exchange.has_more && exchange.responses.empty()) continue;
-    exchange.failure = last_problem_;
-    exchanges.spawn(runtime::call_on(*member.home, [&member] { return member.partitions->exchange(member.exchange); }));
+    const bool needs_exchange = std::exchange(member.needs_exchange, false);
+    if (!needs_exchange && !exchange.is_full && !exchange.has_more && exchange.responses.empty()) continue;
+    exchange.failure = last_error_;
+    exchanges.spawn(
+        runtime::call_on(*member.owner, [&member] { return member.partitions->exchange(member.exchange); }));
   }
   if (exchanges.running() > 0) co_await exchanges.join();
   for (auto& [index, member] : members_) {
@@ -102,7 +103,7 @@ task<void> ReplicaFetcher::exchange() {
     // A removed partition may have a new leader, in which case the errors did not indicate a wrong peer.
     if (std::exchange(member.exchange.has_removed, false)) wrong_peer_ = {};
   }
-  reply_.reset();
+  response_.reset();
 }
 
 task<void> ReplicaFetcher::fetch(FetchRequest request) {
@@ -110,21 +111,21 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
   expect_response();
   may_interrupt_ = !is_exchange_requested();
   if (may_interrupt_) request.max_wait_ms = config.fetch_wait_max_ms;
-  auto reply = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms);
+  auto response = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms);
   may_interrupt_ = false;
   if (stopping_) co_return;
-  if (!reply) {
-    disconnect(reply.error());
+  if (!response) {
+    disconnect(response.error());
     co_return co_await wait_for_work(config.fetch_backoff_ms / 4);
   }
-  unanswered_.reset();
-  if (const ErrorCode error = reply->message.error_code; error != ErrorCode::none) {
+  pending_response_.reset();
+  if (const ErrorCode error = response->message.error_code; error != ErrorCode::none) {
     disconnect({.message = std::string(protocol::error_message(error))});
     if (!is_session_error(error)) co_await wait_for_work(config.fetch_backoff_ms);
     co_return;
   }
-  reply_ = std::move(*reply);
-  distribute(reply_->message);
+  response_ = std::move(*response);
+  distribute(response_->message);
 }
 
 // Without this, producers to a partition that is not yet in the session would wait until the delayed fetch completes.
@@ -140,7 +141,7 @@ task<void> ReplicaFetcher::wait_for_work(int64_t timeout_ms) {
 }
 
 bool ReplicaFetcher::is_exchange_requested() const {
-  return std::ranges::any_of(members_, [](const auto& member) { return member.second.has_requested; });
+  return std::ranges::any_of(members_, [](const auto& member) { return member.second.needs_exchange; });
 }
 
 size_t ReplicaFetcher::total(size_t FetchExchange::* count) const {
@@ -153,23 +154,23 @@ size_t ReplicaFetcher::total(size_t FetchExchange::* count) const {
 
 bool ReplicaFetcher::awaits_response() const {
   const metadata::Broker* broker = find_leader(shard_, leader_);
-  return unanswered_ && broker != nullptr && broker->epoch == unanswered_->broker_epoch;
+  return pending_response_ && broker != nullptr && broker->epoch == pending_response_->broker_epoch;
 }
 
 void ReplicaFetcher::expect_response() {
   const metadata::Broker* broker = find_leader(shard_, leader_);
-  if (broker != nullptr && !awaits_response()) unanswered_ = {Shard::current().now_ms(), broker->epoch};
+  if (broker != nullptr && !awaits_response()) pending_response_ = {Shard::current().now_ms(), broker->epoch};
 }
 
-int64_t ReplicaFetcher::unanswered_ms() const {
-  return awaits_response() ? Shard::current().now_ms() - unanswered_->since_ms : 0;
+int64_t ReplicaFetcher::unresponsive_ms() const {
+  return awaits_response() ? Shard::current().now_ms() - pending_response_->since_ms : 0;
 }
 
 task<void> ReplicaFetcher::connect() {
   session_epoch_ = 0;  // a new connection may be served by a different fetch session cache
   // A broker fenced for being unreachable leads no partitions. Keep probing it to find out when it can be unfenced.
   if (total(&FetchExchange::followed_count) == 0 && (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
-    unanswered_.reset();
+    pending_response_.reset();
     co_return co_await wait_for_work(INT32_MAX);
   }
   expect_response();
@@ -185,14 +186,14 @@ task<void> ReplicaFetcher::connect() {
         {.client_id = fmt::format("broker-{}-fetcher-{}", config.node_id, shard_.shard.index()),
          .connect_timeout_ms = leader_connect_timeout_ms,
          .request_timeout_ms = config.replication.socket_timeout_ms,
-         .security = shard_.replicas.to_brokers});
+         .security = shard_.replicas.inter_broker_security});
   if (!opened) {
     disconnect(opened.error());
     co_return co_await wait_for_work(config.replication.fetch_backoff_ms / 4);
   }
   connection_ = *opened;
   wrong_peer_ = {};
-  last_problem_.clear();
+  last_error_.clear();
   if (stopping_) connection_->close();
 }
 
@@ -201,7 +202,7 @@ void ReplicaFetcher::disconnect(const client::Error& error) {
   session_epoch_ = 0;
   wrong_peer_ = {};
   const size_t count = total(&FetchExchange::followed_count);
-  if (std::exchange(last_problem_, error.message) != error.message && !stopping_ && count > 0)
+  if (std::exchange(last_error_, error.message) != error.message && !stopping_ && count > 0)
     log_warning("cannot replicate {} partitions from node {}; retrying: {}", count, leader_, error.message);
 }
 
@@ -226,13 +227,13 @@ FetchRequest ReplicaFetcher::next_request() const {
   std::map<Uuid, size_t> forgotten_topics;
   for (const auto& [index, member] : members_) {
     for (const auto& [key, position] : member.exchange.positions) {
-      auto& asked = entry_of(request.topics, topics, key.topic_id).partitions.emplace_back();
-      asked.partition = key.partition;
-      asked.current_leader_epoch = position.leader_epoch.value();
-      asked.fetch_offset = position.offset.value();
-      asked.last_fetched_epoch = position.last_fetched_epoch.value();
-      asked.log_start_offset = position.log_start.value();
-      asked.partition_max_bytes = config.fetch_max_bytes;
+      auto& partition_request = entry_of(request.topics, topics, key.topic_id).partitions.emplace_back();
+      partition_request.partition = key.partition;
+      partition_request.current_leader_epoch = position.leader_epoch.value();
+      partition_request.fetch_offset = position.offset.value();
+      partition_request.last_fetched_epoch = position.last_fetched_epoch.value();
+      partition_request.log_start_offset = position.log_start.value();
+      partition_request.partition_max_bytes = config.fetch_max_bytes;
     }
     for (const PartitionKey& key : member.exchange.forgotten)
       entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id).partitions.push_back(key.partition);
@@ -252,21 +253,21 @@ void ReplicaFetcher::distribute(const FetchResponse& response) {
   session_epoch_ = session_id_ == 0 ? 0 : session_epoch_ % INT32_MAX + 1;
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
-      wrong_peer_.note(partition.error_code, Shard::current().now_ms());
+      wrong_peer_.record(partition.error_code, Shard::current().now_ms());
       const PartitionKey key{topic.topic_id, partition.partition_index};
-      const auto member = members_.find(shard_.replicas.home_of(key.topic_id, key.partition).shard.index());
+      const auto member = members_.find(shard_.replicas.shard_of(key.topic_id, key.partition).shard.index());
       if (member != members_.end()) member->second.exchange.responses.emplace_back(key, &partition);
     }
   }
 }
 
 task<std::optional<Offset>> ReplicaFetcher::list_offset(protocol::ListOffsetsRequest request) {
-  const auto reply = co_await connection_->call<protocol::ListOffsetsResponse>(std::move(request));
-  if (!reply || reply->message.topics.empty() || reply->message.topics.front().partitions.empty())
+  const auto response = co_await connection_->call<protocol::ListOffsetsResponse>(std::move(request));
+  if (!response || response->message.topics.empty() || response->message.topics.front().partitions.empty())
     co_return std::nullopt;
-  const auto& answer = reply->message.topics.front().partitions.front();
-  if (answer.error_code != ErrorCode::none || answer.offset < 0) co_return std::nullopt;
-  co_return Offset(answer.offset);
+  const auto& partition_response = response->message.topics.front().partitions.front();
+  if (partition_response.error_code != ErrorCode::none || partition_response.offset < 0) co_return std::nullopt;
+  co_return Offset(partition_response.offset);
 }
 
 }  // namespace moldau::replicas

@@ -24,21 +24,21 @@ class ReplicaFetcher {
 
   // Schedules partitions.exchange() on `owner`, and fetches for these partitions from then on. They must outlive
   // stop().
-  void request_exchange(runtime::Shard& home, FollowedPartitions& partitions);
+  void request_exchange(runtime::Shard& owner, FollowedPartitions& partitions);
   [[nodiscard]] runtime::task<void> stop();
   // How long the fetcher has been waiting for a response from the leader's current incarnation, excluding local disk
   // I/O.
-  [[nodiscard]] int64_t unanswered_ms() const;
+  [[nodiscard]] int64_t unresponsive_ms() const;
 
  private:
-  struct Unanswered {
+  struct PendingResponse {
     int64_t since_ms = 0;
     int64_t broker_epoch = -1;  // the leader's broker epoch
   };
   struct Member {
-    runtime::Shard* home = nullptr;
+    runtime::Shard* owner = nullptr;
     FollowedPartitions* partitions = nullptr;
-    bool has_requested = false;
+    bool needs_exchange = false;
     FetchExchange exchange;
   };
 
@@ -62,12 +62,12 @@ class ReplicaFetcher {
   int32_t leader_;
   std::map<int, Member> members_;  // by shard
   std::shared_ptr<client::BrokerConnection> connection_;
-  std::optional<client::Reply<protocol::FetchResponse>> reply_;  // kept until all members have applied it
-  std::optional<Unanswered> unanswered_;
-  client::WrongPeerWatch wrong_peer_;
+  std::optional<client::DecodedResponse<protocol::FetchResponse>> response_;  // kept until all members have applied it
+  std::optional<PendingResponse> pending_response_;
+  client::WrongPeerDetector wrong_peer_;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;  // for the next request; 0 means a full fetch, which starts a new session
-  std::string last_problem_;   // empty while connected
+  std::string last_error_;     // empty while connected
   runtime::Signal changed_;
   bool may_interrupt_ = false;  // a fetch is in flight, and may be waiting at the leader
   bool stopping_ = false;

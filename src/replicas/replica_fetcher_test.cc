@@ -11,7 +11,7 @@ TEST(ReplicaFetcher, may_start_before_its_shard_has_metadata) {
     Replicas starting(broker.broker().replicas.environment, config);
     ReplicaFetcher fetcher(starting.first_shard(), 2);
     co_await runtime::sleep_ms(100);
-    EXPECT_EQ(fetcher.unanswered_ms(), 0);
+    EXPECT_EQ(fetcher.unresponsive_ms(), 0);
     co_await fetcher.stop();
   });
 }

@@ -29,18 +29,18 @@ class ReplicaFetchers final : public Subscriber {
 
  private:
   using Source = std::pair<int32_t, bool>;  // a leader, and whether the topics have moldau.durable.acks
-  struct OfShard {
+  struct ShardState {
     std::map<Source, std::unique_ptr<FollowedPartitions>> followed;
-    std::unordered_map<PartitionKey, FollowedPartitions*, PartitionKeyHash> places;
+    std::unordered_map<PartitionKey, FollowedPartitions*, PartitionKeyHash> by_partition;
     std::map<Source, std::unique_ptr<ReplicaFetcher>> fetchers;  // fetchers whose connections are on this shard
     bool is_stopped = false;
   };
-  static FollowedPartitions* take_out(OfShard& own, const PartitionKey& key);
-  [[nodiscard]] ReplicaShard& fetching_shard(const runtime::Shard& home, int32_t leader) const;
-  void request_exchange(runtime::Shard& home, Source source, FollowedPartitions& partitions);
+  static FollowedPartitions* remove_follower(ShardState& state, const PartitionKey& key);
+  [[nodiscard]] ReplicaShard& fetching_shard(const runtime::Shard& owner, int32_t leader) const;
+  void request_exchange(runtime::Shard& owner, Source source, FollowedPartitions& partitions);
 
   Replicas& replicas_;
-  runtime::PerShard<OfShard> shards_;
+  runtime::PerShard<ShardState> shards_;
 };
 
 }  // namespace moldau::replicas

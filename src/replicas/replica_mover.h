@@ -18,7 +18,7 @@ namespace moldau::replicas {
 
 class ReplicaMover final : public Subscriber {
  public:
-  ReplicaMover(Replicas& replicas, MoveNeighbors neighbors);
+  ReplicaMover(Replicas& replicas, MoveDependencies dependencies);
   ~ReplicaMover() override;
 
   // On shard 0.
@@ -31,12 +31,12 @@ class ReplicaMover final : public Subscriber {
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
 
-  [[nodiscard]] ShardMover& of(const ReplicaShard& shard) { return parts_.of(shard.shard); }
+  [[nodiscard]] ShardMover& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
 
  private:
   Replicas& replicas_;
   IoThrottle throttle_;
-  runtime::PerShard<ShardMover> parts_;
+  runtime::PerShard<ShardMover> per_shard_;
 };
 
 }  // namespace moldau::replicas

@@ -71,9 +71,9 @@ TEST(ReplicaMoves, move_is_visible_can_be_canceled_and_resumes_after_restart) {
     co_await runtime::sleep_ms(2000);
     protocol::DescribeLogDirsRequest request;
     request.topics.reset();
-    const auto all = co_await broker.ask<protocol::DescribeLogDirsResponse>(request);
+    const auto response = co_await broker.send<protocol::DescribeLogDirsResponse>(request);
     int futures = 0;
-    for (const auto& directory : all.results)
+    for (const auto& directory : response.results)
       for (const auto& topic : directory.topics)
         for (const auto& partition : topic.partitions) {
           if (!partition.is_future_key) continue;
@@ -126,7 +126,7 @@ TEST(ReplicaMoves, deleting_topic_deletes_its_future_log) {
     EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
     protocol::DeleteTopicsRequest request;
     request.topics.emplace_back().name = "t";
-    const auto deleted = co_await broker.ask<protocol::DeleteTopicsResponse>(std::move(request));
+    const auto deleted = co_await broker.send<protocol::DeleteTopicsResponse>(std::move(request));
     EXPECT_EQ(deleted.responses.at(0).error_code, ErrorCode::none);
     co_await runtime::sleep_ms(100);  // the directories are renamed in the background
     for (const char* directory : {"/a", "/b"}) {
@@ -153,33 +153,33 @@ TEST(ReplicaMoves, power_loss_during_move_loses_no_records) {
   for (uint64_t seed = 0; seed < 40; ++seed) {
     Machine machine(seed);
     int acknowledged = 0;
-    bool now = false;
-    const int cut_after = 3 + static_cast<int>(seed % 17);
+    bool should_crash = false;
+    const int records_before_crash = 3 + static_cast<int>(seed % 17);
     machine.run_and_crash(
         [&](TestBroker& broker) -> task<void> {
           co_await create(broker, "t", 1, {{"flush.messages", "1"}});
           const std::string target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
           for (int i = 0; i < 5; ++i, ++acknowledged) EXPECT_EQ(co_await produce(broker, "t", 0, "x"), ErrorCode::none);
           EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
-          for (int i = 0; i < cut_after; ++i, ++acknowledged)
+          for (int i = 0; i < records_before_crash; ++i, ++acknowledged)
             EXPECT_EQ(co_await produce(broker, "t", 0, "y"), ErrorCode::none);
-          now = true;
+          should_crash = true;
           co_await runtime::sleep_ms(1'000'000);
         },
-        now);
+        should_crash);
     machine.run([&](TestBroker& broker) -> task<void> {
       EXPECT_NE(find(broker, "t", 0), nullptr) << "seed " << seed;
       if (find(broker, "t", 0) == nullptr) co_return;
       EXPECT_GE(find(broker, "t", 0)->log().log_end_offset(), Offset(acknowledged)) << "seed " << seed;
       co_await wait_for_moves(broker);
-      int holders = 0;
-      for (int tries = 0; tries < 100 && holders != 1; ++tries) {  // the old log is deleted after its last read
+      int log_count = 0;
+      for (int tries = 0; tries < 100 && log_count != 1; ++tries) {  // the old log is deleted after its last read
         co_await runtime::sleep_ms(10);
-        holders = 0;
+        log_count = 0;
         for (const char* path : {"/a/t-0", "/b/t-0"})
-          holders += (co_await broker.broker().replicas.environment.files().status(path)).has_value() ? 1 : 0;
+          log_count += (co_await broker.broker().replicas.environment.files().status(path)).has_value() ? 1 : 0;
       }
-      EXPECT_EQ(holders, 1) << "seed " << seed;
+      EXPECT_EQ(log_count, 1) << "seed " << seed;
       EXPECT_EQ(co_await produce(broker, "t", 0, "z"), ErrorCode::none);
     });
   }
@@ -189,7 +189,7 @@ TEST(ReplicaMoves, power_loss_during_move_loses_no_records) {
 TEST(ReplicaMoves, future_log_is_rebuilt_after_power_loss) {
   constexpr int32_t records = 30;
   Machine machine;
-  bool now = false;
+  bool should_crash = false;
   std::string target;
   machine.run_and_crash(
       [&](TestBroker& broker) -> task<void> {
@@ -200,18 +200,18 @@ TEST(ReplicaMoves, future_log_is_rebuilt_after_power_loss) {
         co_await set_rate(broker, "1000000");
         EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
         co_await runtime::sleep_ms(2000);
-        now = true;
+        should_crash = true;
         co_await runtime::sleep_ms(1'000'000);
       },
-      now);
+      should_crash);
   std::vector<std::string> segments;
   for (const std::string& file : machine.node.disk.files(target))
     if (file.find("-future/") != std::string::npos && file.ends_with(".log")) segments.push_back(file);
   ASSERT_GE(segments.size(), 2u);
-  const auto in_first = static_cast<uint64_t>(std::stoll(segments[1].substr(segments[1].rfind('/') + 1)));
+  const auto first_segment_records = static_cast<uint64_t>(std::stoll(segments[1].substr(segments[1].rfind('/') + 1)));
   runtime::simulated::InodePtr first;
   ASSERT_EQ(machine.node.disk.find(segments[0], first), 0);
-  ASSERT_EQ(machine.node.disk.truncate(*first, first->seen.size() / in_first * 3, 0), 0);
+  ASSERT_EQ(machine.node.disk.truncate(*first, first->cached.size() / first_segment_records * 3, 0), 0);
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await set_rate(broker, "100000000");
     co_await wait_for_moves(broker);

@@ -8,9 +8,9 @@
 namespace moldau::replicas {
 
 // How many files the logs of one shard may keep open.
-static size_t share_of_open_files(const runtime::Environment& environment) {
-  const size_t of_node = runtime::DescriptorBudget::of(environment.descriptor_limit()).log_files;
-  return std::max<size_t>(of_node / environment.shards().size(), 4);
+static size_t max_open_files_per_shard(const runtime::Environment& environment) {
+  const size_t node_limit = runtime::DescriptorBudget::of(environment.descriptor_limit()).log_files;
+  return std::max<size_t>(node_limit / environment.shards().size(), 4);
 }
 
 std::optional<replication::BrokerRegistration> KnownBrokers::find(int32_t broker) const {
@@ -32,13 +32,13 @@ void ReplicaShard::set_config(metadata::EffectiveConfig effective) {
 ReplicaShard::ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard)
     : replicas(owner),
       shard(runtime_shard),
-      open_files(owner.environment.files(), share_of_open_files(owner.environment)) {
-  set_config(metadata::EffectiveConfig(owner.given_config));
+      open_files(owner.environment.files(), max_open_files_per_shard(owner.environment)) {
+  set_config(metadata::EffectiveConfig(owner.static_config));
   leadership.options = {.broker = owner.config.node_id.value(), .max_lag_ms = owner.config.replication.lag_time_max_ms};
   leadership.tail_cache = &tail_cache;
   leadership.brokers = &brokers;
   leadership.throttle = &owner.leader_throttle;
-  leadership.current_since_us = &owner.current_since_us;
+  leadership.metadata_caught_up_us = &owner.metadata_caught_up_us;
   leadership.session_timeout_ms = owner.config.quorum.broker_session_timeout_ms;
 }
 
@@ -67,16 +67,17 @@ void ReplicaShard::retire_metrics(const std::string& topic, int32_t partition) {
   for (const char* name : {received_bytes_name, records_name}) metrics.retire(name, labels);
 }
 
-storage::GroupCommit& ReplicaShard::commits_of(const storage::Log& log) {
-  const auto found = commits.find(log.log_dir());
-  if (found != commits.end()) return found->second;
+storage::GroupCommit& ReplicaShard::group_commit_for(const storage::Log& log) {
+  const auto found = group_commits.find(log.log_dir());
+  if (found != group_commits.end()) return found->second;
   const MetricLabels labels{{"directory", log.log_dir()}};
-  const storage::GroupCommitMetrics counted{
+  const storage::GroupCommitMetrics commit_metrics{
       .rounds = &metrics.counter("moldau_group_commits_total", "Group commits (flush rounds) for moldau.durable.acks.",
                                  labels),
       .logs = &metrics.counter("moldau_group_commit_logs_total", "Logs flushed by group commits.", labels),
       .flush = &metrics.histogram("moldau_group_commit_seconds", "Duration of a group commit.", labels)};
-  return commits.try_emplace(log.log_dir(), replicas.environment.files(), log.health(), counted).first->second;
+  return group_commits.try_emplace(log.log_dir(), replicas.environment.files(), log.health(), commit_metrics)
+      .first->second;
 }
 
 }  // namespace moldau::replicas

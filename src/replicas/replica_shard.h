@@ -61,7 +61,7 @@ struct ReplicaShard {
   runtime::Shard& shard;
   MetricRegistry metrics;
   metadata::MetadataImagePtr image;
-  bool has_applied = false;  // an image has been applied, not just received
+  bool has_applied_image = false;  // an image has been applied, not just received
   KnownBrokers brokers{image};
   LeadershipContext leadership;
   // Derived from `image`.
@@ -71,23 +71,23 @@ struct ReplicaShard {
   storage::TailCache tail_cache;
   storage::OpenFiles open_files;
   // Declared after open_files, because logs close their files there when they are destroyed.
-  std::map<std::string, storage::GroupCommit> commits;  // by log directory
+  std::map<std::string, storage::GroupCommit> group_commits;  // by log directory
   std::unordered_map<PartitionKey, std::shared_ptr<Partition>, PartitionKeyHash> partitions;
   // Future logs of partitions that are being moved to another log directory (AlterReplicaLogDirs).
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> futures;
   // Partitions whose log could not be opened. The value is true if the error is retriable, such as a full disk.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
-  runtime::Mutex opening;  // serializes metadata changes and retries of unopened logs
+  runtime::Mutex open_mutex;  // serializes metadata changes and retries of unopened logs
   // These two let periodic work avoid scanning every partition.
-  bool uses_flush_ms = false;    // flush.ms has been set on some partition
-  runtime::Signal damage_found;  // signaled every second while any log is corrupt (withdrawals.h)
+  bool uses_flush_ms = false;        // flush.ms has been set on some partition
+  runtime::Signal corruption_found;  // signaled every second while any log is corrupt (withdrawals.h)
 
   void set_config(metadata::EffectiveConfig effective);
 
   // Null if the partition is not open on this shard.
   [[nodiscard]] Partition* find(const Uuid& topic_id, int32_t partition) const;
   // The error to return to a client when find() returns null.
-  [[nodiscard]] protocol::ErrorCode absent_error(const PartitionKey& key) const {
+  [[nodiscard]] protocol::ErrorCode missing_partition_error(const PartitionKey& key) const {
     return unopened.contains(key) ? protocol::ErrorCode::kafka_storage_error
                                   : protocol::ErrorCode::not_leader_or_follower;
   }
@@ -95,7 +95,7 @@ struct ReplicaShard {
   // Removes the counters of a deleted partition from the registry.
   void retire_metrics(const std::string& topic, int32_t partition);
   // The group commit for this shard's logs in the same directory as `log`.
-  [[nodiscard]] storage::GroupCommit& commits_of(const storage::Log& log);
+  [[nodiscard]] storage::GroupCommit& group_commit_for(const storage::Log& log);
 };
 
 // The labels of a partition's metrics.

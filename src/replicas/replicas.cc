@@ -9,12 +9,11 @@
 
 namespace moldau::replicas {
 
-Replicas::Replicas(runtime::Environment& env, const metadata::LoadedConfig& loaded,
-                   client::SecurityPtr connections_to_brokers)
+Replicas::Replicas(runtime::Environment& env, const metadata::LoadedConfig& loaded, client::SecurityPtr broker_security)
     : environment(env),
       config(loaded.node),
-      given_config(loaded.given),
-      to_brokers(std::move(connections_to_brokers)),
+      static_config(loaded.static_config),
+      inter_broker_security(std::move(broker_security)),
       clock(env),
       shards(env.shards(), [this](runtime::Shard& shard) { return std::make_unique<ReplicaShard>(*this, shard); }) {}
 
@@ -26,7 +25,7 @@ const metadata::Broker* Replicas::self() const {
 }
 
 metadata::EffectiveConfig Replicas::effective_config(const metadata::MetadataImage& image) const {
-  return metadata::EffectiveConfig(metadata::broker_layers(given_config, image, config.node_id.value()).effective);
+  return metadata::EffectiveConfig(metadata::broker_layers(static_config, image, config.node_id.value()).effective);
 }
 
 int64_t Replicas::dynamic_rate(const metadata::MetadataImage& image, std::string_view key) const {

@@ -27,23 +27,23 @@ class Replicas {
  public:
   // `environment` and `loaded` must outlive this object.
   Replicas(runtime::Environment& environment, const metadata::LoadedConfig& loaded,
-           client::SecurityPtr connections_to_brokers = nullptr);
+           client::SecurityPtr broker_security = nullptr);
   ~Replicas();
 
   runtime::Environment& environment;
   const metadata::NodeConfig& config;
-  const metadata::ConfigMap& given_config;  // all configs set at startup
-  client::SecurityPtr to_brokers;           // security settings for inter-broker connections
-  runtime::TrustedClock clock;              // determines record age; ClockMonitor guards it against jumps
-  ReplicationThrottle leader_throttle;      // leader.replication.throttled.rate
-  ReplicationThrottle follower_throttle;    // follower.replication.throttled.rate
+  const metadata::ConfigMap& static_config;   // all configs set at startup
+  client::SecurityPtr inter_broker_security;  // security settings for inter-broker connections
+  runtime::TrustedClock clock;                // determines record age; ClockMonitor guards it against jumps
+  ReplicationThrottle leader_throttle;        // leader.replication.throttled.rate
+  ReplicationThrottle follower_throttle;      // follower.replication.throttled.rate
   runtime::PerShard<ReplicaShard> shards;
   std::unique_ptr<DirectorySet> directories;  // log.dirs; set by the node before a log is opened
   std::atomic<int64_t> broker_epoch{-1};      // -1 until the broker has registered
   std::atomic<int64_t> applied_offset{-1};    // latest metadata offset applied by all shards
   // When the node's metadata was last known to be up to date, on the shards' clock. INT64_MAX for a node with its own
   // controller, which is always up to date.
-  std::atomic<int64_t> current_since_us{INT64_MAX};
+  std::atomic<int64_t> metadata_caught_up_us{INT64_MAX};
   std::atomic<bool> is_stopping{false};  // shutdown was requested; aborts waits during startup
 
   // Adds a subscriber, which must outlive the last metadata change. Subscribers are notified in subscription order.
@@ -51,7 +51,7 @@ class Replicas {
   void subscribe(Subscriber& subscriber) { subscribers_.push_back(&subscriber); }
   [[nodiscard]] const std::vector<Subscriber*>& subscribers() const { return subscribers_; }
 
-  [[nodiscard]] ReplicaShard& home_of(const Uuid& topic_id, int32_t partition) const {
+  [[nodiscard]] ReplicaShard& shard_of(const Uuid& topic_id, int32_t partition) const {
     return shards.at(PartitionKeyHash{}({topic_id, partition}) % shards.size());
   }
   [[nodiscard]] ReplicaShard& first_shard() const { return shards.first(); }

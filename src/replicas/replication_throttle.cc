@@ -6,7 +6,7 @@
 
 namespace moldau::replicas {
 
-bool names_replica(const std::vector<std::string>& throttled, int32_t partition, int32_t broker) {
+bool is_throttled_replica(const std::vector<std::string>& throttled, int32_t partition, int32_t broker) {
   const std::string replica = fmt::format("{}:{}", partition, broker);
   return std::ranges::any_of(throttled, [&](const std::string& entry) { return entry == "*" || entry == replica; });
 }

@@ -16,17 +16,17 @@ namespace moldau::replicas {
 class ReplicationThrottle {
  public:
   void set_bytes_per_second(double rate) { rate_.set_bytes_per_second(rate); }
-  void record(uint64_t bytes, int64_t now_us) { (void)rate_.take(bytes, now_us); }
+  void record(uint64_t bytes, int64_t now_us) { (void)rate_.acquire(bytes, now_us); }
   void refund(uint64_t bytes) { rate_.refund(bytes); }
   // Whether throttled replicas must wait. Allows a one-second burst, because a follower that received no data fetches
   // again only after replica.fetch.wait.max.ms.
-  [[nodiscard]] bool is_exceeded(int64_t now_us) { return rate_.take(0, now_us) > now_us + 1'000'000; }
+  [[nodiscard]] bool is_exceeded(int64_t now_us) { return rate_.acquire(0, now_us) > now_us + 1'000'000; }
 
  private:
   IoThrottle rate_;
 };
 
 // Whether a {leader,follower}.replication.throttled.replicas list includes this replica, as PARTITION:BROKER or `*`.
-[[nodiscard]] bool names_replica(const std::vector<std::string>& throttled, int32_t partition, int32_t broker);
+[[nodiscard]] bool is_throttled_replica(const std::vector<std::string>& throttled, int32_t partition, int32_t broker);
 
 }  // namespace moldau::replicas

@@ -33,10 +33,10 @@ TEST(ReplicationThrottle, has_no_limit_by_default) {
 }
 
 TEST(ReplicationThrottle, applies_only_to_listed_replicas) {
-  EXPECT_TRUE(names_replica({"0:1", "1:2"}, 1, 2));
-  EXPECT_FALSE(names_replica({"0:1", "1:2"}, 1, 1));
-  EXPECT_FALSE(names_replica({}, 1, 1));
-  EXPECT_TRUE(names_replica({"*"}, 7, 3));
+  EXPECT_TRUE(is_throttled_replica({"0:1", "1:2"}, 1, 2));
+  EXPECT_FALSE(is_throttled_replica({"0:1", "1:2"}, 1, 1));
+  EXPECT_FALSE(is_throttled_replica({}, 1, 1));
+  EXPECT_TRUE(is_throttled_replica({"*"}, 7, 3));
 }
 
 }  // namespace

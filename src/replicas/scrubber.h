@@ -28,12 +28,12 @@ class Scrubber final : public Subscriber {
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
 
-  [[nodiscard]] ShardScrubber& of(const ReplicaShard& shard) { return parts_.of(shard.shard); }
+  [[nodiscard]] ShardScrubber& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
 
  private:
   Replicas& replicas_;
   IoThrottle throttle_;
-  runtime::PerShard<ShardScrubber> parts_;
+  runtime::PerShard<ShardScrubber> per_shard_;
   bool started_ = false;
 };
 

@@ -45,8 +45,8 @@ std::vector<ShardCleaner::Checkpoint> ShardCleaner::checkpoints() const {
 
 // --- scanning ---
 
-task<ShardCleaner::Survey> ShardCleaner::survey(int64_t now_ms) {
-  Survey survey;
+task<ShardCleaner::ScanResult> ShardCleaner::scan(int64_t now_ms) {
+  ScanResult scan;
   std::erase_if(states_, [this](const auto& state) {
     return !state.second.is_running && !shard_.partitions.contains(state.first);
   });
@@ -58,7 +58,7 @@ task<ShardCleaner::Survey> ShardCleaner::survey(int64_t now_ms) {
     if (partition == nullptr) continue;
     const std::shared_ptr<storage::Log> log = partition->shared_log();
     if (const State& state = states_[key]; stopping_ || log->is_offline() || state.is_running || state.is_paused ||
-                                           now_ms < state.not_before_ms || !state.measured.set_aside_because.empty())
+                                           now_ms < state.not_before_ms || !state.stats.uncleanable_reason.empty())
       continue;
     const auto found = co_await storage::measure_cleanable(*log, states_[key].checkpoint, now_ms);
     co_await runtime::yield();
@@ -68,28 +68,27 @@ task<ShardCleaner::Survey> ShardCleaner::survey(int64_t now_ms) {
       round_failed(state, *log, found.error());
       continue;
     }
-    if (found->is_checkpoint_wrong) {
-      if (!log->config().is_deleted)
+    if (found->is_checkpoint_invalid) {
+      if (!log->config().has_delete_policy)
         log_warning(
             "{}-{}: cleaner checkpoint {} is outside the log: resetting the first dirty offset to log start offset {}",
             log->topic(), log->partition(), state.checkpoint.value_or(no_offset), found->range.first_dirty);
       state.checkpoint = found->range.first_dirty;
     }
-    state.measured = {log->topic(),           log->partition(), found->dirty_ratio(),
-                      found->cleanable_bytes, found->delay_ms,  {}};
-    survey.max_dirty_ratio = std::max(survey.max_dirty_ratio, found->dirty_ratio());
-    survey.max_delay_ms = std::max(survey.max_delay_ms, found->delay_ms);
+    state.stats = {log->topic(), log->partition(), found->dirty_ratio(), found->cleanable_bytes, found->delay_ms, {}};
+    scan.max_dirty_ratio = std::max(scan.max_dirty_ratio, found->dirty_ratio());
+    scan.max_delay_ms = std::max(scan.max_delay_ms, found->delay_ms);
     if (!found->is_due(log->config())) continue;
-    if (!survey.filthiest || found->dirty_ratio() > survey.filthiest->dirty_ratio)
-      survey.filthiest = Candidate{key, found->range, found->dirty_ratio()};
+    if (!scan.dirtiest || found->dirty_ratio() > scan.dirtiest->dirty_ratio)
+      scan.dirtiest = Candidate{key, found->range, found->dirty_ratio()};
   }
-  co_return survey;
+  co_return scan;
 }
 
-std::vector<ShardCleaner::Measured> ShardCleaner::measured() const {
-  std::vector<Measured> all;
+std::vector<ShardCleaner::LogStats> ShardCleaner::stats() const {
+  std::vector<LogStats> all;
   for (const auto& [key, state] : states_)
-    if (!state.measured.topic.empty() && shard_.partitions.contains(key)) all.push_back(state.measured);
+    if (!state.stats.topic.empty() && shard_.partitions.contains(key)) all.push_back(state.stats);
   return all;
 }
 
@@ -97,13 +96,13 @@ std::vector<ShardCleaner::Measured> ShardCleaner::measured() const {
 
 bool ShardCleaner::must_stop(PartitionKey key) const {
   const auto state = states_.find(key);
-  return stopping_ || state == states_.end() || state->second.is_asked_to_stop;
+  return stopping_ || state == states_.end() || state->second.abort_requested;
 }
 
-task<void> ShardCleaner::wait_for_io(PartitionKey key, uint64_t bytes) {
-  const IoThrottle::Pause pause = throttle_.pause_for(bytes, shard_.shard.now_us());
-  while (!must_stop(key) && !throttle_.is_over(pause, shard_.shard.now_us()))
-    (void)co_await changed_.wait_until(pause.until_us);
+task<void> ShardCleaner::wait_for_throttle(PartitionKey key, uint64_t bytes) {
+  const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
+  while (!must_stop(key) && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+    (void)co_await changed_.wait_until(delay.until_us);
 }
 
 bool ShardCleaner::reserve(PartitionKey key) {
@@ -115,40 +114,40 @@ bool ShardCleaner::reserve(PartitionKey key) {
   return true;
 }
 
-task<bool> ShardCleaner::clean(Candidate candidate, storage::CleaningTerms terms) {
+task<bool> ShardCleaner::clean(Candidate candidate, storage::CleaningOptions options) {
   const PartitionKey key = candidate.key;
   std::shared_ptr<storage::Log> log;
   if (const Partition* partition = shard_.find(key.topic_id, key.partition)) log = partition->shared_log();
-  terms.should_stop = [this, key] { return must_stop(key); };
-  terms.throttle = [this, key](uint64_t bytes) { return wait_for_io(key, bytes); };
-  const int64_t began_us = shard_.shard.now_us();
+  options.should_stop = [this, key] { return must_stop(key); };
+  options.throttle = [this, key](uint64_t bytes) { return wait_for_throttle(key, bytes); };
+  const int64_t start_us = shard_.shard.now_us();
   // If the partition was deleted after reserve(), release() waits for this round to end.
   storage::log_result<storage::CleaningOutcome> outcome;
-  if (log != nullptr) outcome = co_await storage::clean_log(*log, candidate.range, terms);
+  if (log != nullptr) outcome = co_await storage::clean_log(*log, candidate.range, options);
   State& state = states_[key];
-  const bool was_asked_to_stop = end_round(state);
+  const bool was_aborted = end_round(state);
   if (!outcome) {
-    if (!was_asked_to_stop) round_failed(state, *log, outcome.error());
+    if (!was_aborted) round_failed(state, *log, outcome.error());
     co_return false;
   }
   if (!outcome->is_finished) co_return true;
   state.checkpoint = outcome->next_dirty;
-  count(*log, candidate.range, *outcome, began_us);
+  record_stats(*log, candidate.range, *outcome, start_us);
   co_return true;
 }
 
 // Returns whether an abort was requested.
 bool ShardCleaner::end_round(State& state) {
-  const bool was_asked_to_stop = state.is_asked_to_stop || stopping_;
-  state.is_running = state.is_asked_to_stop = false;
+  const bool was_aborted = state.abort_requested || stopping_;
+  state.is_running = state.abort_requested = false;
   --running_;
   changed_.notify_all();
-  return was_asked_to_stop;
+  return was_aborted;
 }
 
-void ShardCleaner::end_repair(PartitionKey key, bool is_sound) {
+void ShardCleaner::end_repair(PartitionKey key, bool is_intact) {
   State& state = states_[key];
-  if (is_sound) state.measured.set_aside_because.clear();
+  if (is_intact) state.stats.uncleanable_reason.clear();
   end_round(state);
 }
 
@@ -158,21 +157,21 @@ void ShardCleaner::round_failed(State& state, const storage::Log& log, const sto
   counters_.failed_rounds->add();
   if (log.is_offline()) return;
   if (error.io_error_number != 0) {
-    constexpr int64_t pause_ms = 60'000;
-    state.not_before_ms = shard_.replicas.wall_clock_ms() + pause_ms;
-    log_warning("cannot compact {}-{}, will retry in {} s: {}", log.topic(), log.partition(), pause_ms / 1000,
+    constexpr int64_t backoff_ms = 60'000;
+    state.not_before_ms = shard_.replicas.wall_clock_ms() + backoff_ms;
+    log_warning("cannot compact {}-{}, will retry in {} s: {}", log.topic(), log.partition(), backoff_ms / 1000,
                 error.message);
     return;
   }
-  state.measured.topic = log.topic();
-  state.measured.partition = log.partition();
-  state.measured.set_aside_because = error.message;
+  state.stats.topic = log.topic();
+  state.stats.partition = log.partition();
+  state.stats.uncleanable_reason = error.message;
   log_error("cannot compact {}-{}, marking it uncleanable until the node is restarted: {}", log.topic(),
             log.partition(), error.message);
 }
 
-void ShardCleaner::count(const storage::Log& log, const storage::CleaningRange& range,
-                         const storage::CleaningOutcome& outcome, int64_t began_us) {
+void ShardCleaner::record_stats(const storage::Log& log, const storage::CleaningRange& range,
+                                const storage::CleaningOutcome& outcome, int64_t start_us) {
   const storage::CleaningCounts& counts = outcome.counts;
   counters_.rounds->add();
   counters_.bytes_read->add(counts.bytes_read + outcome.map_bytes_read);
@@ -182,7 +181,7 @@ void ShardCleaner::count(const storage::Log& log, const storage::CleaningRange& 
   log_info(
       "{}-{}: compacted offsets {} to {} in {} ms: {} of {} bytes and {} of {} records remain, the offset map was "
       "{:.0f} % full",
-      log.topic(), log.partition(), range.first_dirty, outcome.next_dirty, (shard_.shard.now_us() - began_us) / 1000,
+      log.topic(), log.partition(), range.first_dirty, outcome.next_dirty, (shard_.shard.now_us() - start_us) / 1000,
       counts.bytes_written, counts.bytes_read, counts.records_written, counts.records_read,
       100 * outcome.map_utilization);
   if (counts.records_without_key > 0)
@@ -195,7 +194,7 @@ task<void> ShardCleaner::pause(PartitionKey key) {
   while (true) {
     const auto state = states_.find(key);
     if (state == states_.end() || !state->second.is_running) co_return;
-    state->second.is_asked_to_stop = true;
+    state->second.abort_requested = true;
     changed_.notify_all();
     (void)co_await changed_.wait();
   }
@@ -210,7 +209,7 @@ task<void> ShardCleaner::release(PartitionKey key) {
     const auto state = states_.find(key);
     if (state == states_.end()) co_return;
     if (!state->second.is_running) break;
-    state->second.is_asked_to_stop = true;
+    state->second.abort_requested = true;
     changed_.notify_all();
     (void)co_await changed_.wait();
   }

@@ -38,25 +38,25 @@ class ShardCleaner {
     storage::CleaningRange range;
     double dirty_ratio = 0;
   };
-  struct Survey {
-    std::optional<Candidate> filthiest;  // among the logs that need cleaning; null if there are none
-    double max_dirty_ratio = 0;          // across all logs
-    int64_t max_delay_ms = 0;            // largest delay beyond max.compaction.lag.ms
+  struct ScanResult {
+    std::optional<Candidate> dirtiest;  // among the logs that need cleaning; null if there are none
+    double max_dirty_ratio = 0;         // across all logs
+    int64_t max_delay_ms = 0;           // largest delay beyond max.compaction.lag.ms
   };
   // Measures every compacted log except those that are being cleaned, paused or uncleanable.
-  runtime::task<Survey> survey(int64_t now_ms);
+  runtime::task<ScanResult> scan(int64_t now_ms);
 
   // Reserves the log for a round; clean() or end_repair() must follow. Returns false if it is already reserved, paused,
   // or deleted.
   [[nodiscard]] bool reserve(PartitionKey key);
   // Releases a log that was reserved for repair. If it is intact now, it is no longer marked uncleanable.
-  void end_repair(PartitionKey key, bool is_sound);
+  void end_repair(PartitionKey key, bool is_intact);
   // Whether the task that reserved the log must abort.
   [[nodiscard]] bool must_stop(PartitionKey key) const;
   // Marks the entire log as dirty again.
-  void forget_checkpoint(PartitionKey key) { states_[key].checkpoint.reset(); }
+  void reset_checkpoint(PartitionKey key) { states_[key].checkpoint.reset(); }
   // Runs the reserved round. Returns false on failure.
-  runtime::task<bool> clean(Candidate candidate, storage::CleaningTerms terms);
+  runtime::task<bool> clean(Candidate candidate, storage::CleaningOptions options);
   // Aborts a running round and prevents new ones until resume(). Used during a move to another directory: a future log
   // copied partly before and partly after a round could resurrect a deleted record.
   runtime::task<void> pause(PartitionKey key);
@@ -68,31 +68,31 @@ class ShardCleaner {
   runtime::task<void> stop();
 
   // Results of the last scan, for metrics.
-  struct Measured {
+  struct LogStats {
     std::string topic;
     int32_t partition = 0;
     double dirty_ratio = 0;
     uint64_t cleanable_bytes = 0;
     int64_t delay_ms = 0;
-    std::string set_aside_because;  // empty if the log is cleanable
+    std::string uncleanable_reason;  // empty if the log is cleanable
   };
-  [[nodiscard]] std::vector<Measured> measured() const;
+  [[nodiscard]] std::vector<LogStats> stats() const;
 
  private:
   struct State {
     std::optional<Offset> checkpoint;
     bool is_running = false;
-    bool is_asked_to_stop = false;
+    bool abort_requested = false;
     bool is_paused = false;
     int64_t not_before_ms = 0;  // end of the backoff after an I/O error
-    Measured measured;
+    LogStats stats;
   };
 
   bool end_round(State& state);
-  runtime::task<void> wait_for_io(PartitionKey key, uint64_t bytes);
+  runtime::task<void> wait_for_throttle(PartitionKey key, uint64_t bytes);
   void round_failed(State& state, const storage::Log& log, const storage::Error& error);
-  void count(const storage::Log& log, const storage::CleaningRange& range, const storage::CleaningOutcome& outcome,
-             int64_t began_us);
+  void record_stats(const storage::Log& log, const storage::CleaningRange& range,
+                    const storage::CleaningOutcome& outcome, int64_t start_us);
 
   ReplicaShard& shard_;
   IoThrottle& throttle_;

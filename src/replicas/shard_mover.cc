@@ -18,12 +18,12 @@ using protocol::ErrorCode;
 using runtime::task;
 using storage::Log;
 
-static constexpr double copy_least_bytes = 4 << 10;
-static constexpr double copy_most_bytes = 1 << 20;
-static constexpr int steps_in_turn = 8;
+static constexpr double min_copy_bytes = 4 << 10;
+static constexpr double max_copy_bytes = 1 << 20;
+static constexpr int max_chunks_per_step = 8;
 
-ShardMover::ShardMover(ReplicaShard& shard, IoThrottle& throttle, MoveNeighbors neighbors)
-    : shard_(shard), throttle_(throttle), neighbors_(neighbors) {
+ShardMover::ShardMover(ReplicaShard& shard, IoThrottle& throttle, MoveDependencies dependencies)
+    : shard_(shard), throttle_(throttle), dependencies_(dependencies) {
   const auto counter = [&shard](const char* name, const char* help) { return &shard.metrics.counter(name, help); };
   counters_ = {counter("moldau_replica_move_copied_bytes_total", "Bytes copied to other log directories."),
                counter("moldau_replica_moves_finished_total", "Completed moves to another log directory."),
@@ -31,8 +31,8 @@ ShardMover::ShardMover(ReplicaShard& shard, IoThrottle& throttle, MoveNeighbors 
 }
 ShardMover::~ShardMover() = default;
 
-std::vector<ShardMover::View> ShardMover::moves() const {
-  std::vector<View> all;
+std::vector<ShardMover::MoveStatus> ShardMover::moves() const {
+  std::vector<MoveStatus> all;
   for (const auto& [key, future] : shard_.futures)
     if (const Partition* partition = shard_.find(key.topic_id, key.partition))
       all.push_back({key, future, partition->shared_log()->log_end_offset() - future->log_end_offset()});
@@ -44,7 +44,7 @@ std::vector<ShardMover::View> ShardMover::moves() const {
 task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& target) {
   const PartitionKey key{partition->topic_id(), partition->index()};
   DirectorySet& directories = *shard_.replicas.directories;
-  const auto turn = co_await changing_.lock();
+  const auto lock = co_await request_mutex_.lock();
   if (stopping_ || shard_.find(key.topic_id, key.partition) != partition.get())
     co_return ErrorCode::replica_not_available;
   if (target.is_offline() || partition->log().is_offline()) co_return ErrorCode::kafka_storage_error;
@@ -52,19 +52,19 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
     const auto future = shard_.futures.find(key);
     if (future != shard_.futures.end() && future->second->log_dir() == target.path() && !found->second.has_failed)
       co_return ErrorCode::none;
-    if (const auto ended = co_await end(key)) co_await directories.delete_log(shard_, ended);
-    neighbors_.cleaner.of(shard_).resume(key);
+    if (const auto canceled = co_await cancel(key)) co_await directories.delete_log(shard_, canceled);
+    dependencies_.cleaner.of(shard_).resume(key);
   }
   if (partition->log().log_dir() == target.path()) co_return ErrorCode::none;
   // As in Kafka: an offline directory may already contain a future log for this partition.
   if (directories.any_offline()) co_return ErrorCode::kafka_storage_error;
-  auto future = co_await directories.make_future(shard_, partition->log(), target);
+  auto future = co_await directories.create_future_log(shard_, partition->log(), target);
   if (!future) {
     log_error("cannot move {}-{} to {}: {}", partition->topic(), partition->index(), target.path(),
               future.error().message);
     co_return ErrorCode::kafka_storage_error;
   }
-  co_await neighbors_.cleaner.of(shard_).pause(key);
+  co_await dependencies_.cleaner.of(shard_).pause(key);
   log_info("moving {}-{} from {} to {}", partition->topic(), partition->index(), partition->log().log_dir(),
            target.path());
   shard_.futures[key] = std::move(*future);
@@ -79,14 +79,14 @@ task<void> ShardMover::resume(Partition& partition) {
   const auto found = shard_.futures.find(key);
   if (found == shard_.futures.end()) co_return;
   const std::shared_ptr<Log> future = found->second;
-  co_await neighbors_.cleaner.of(shard_).pause(key);
+  co_await dependencies_.cleaner.of(shard_).pause(key);
   // A power loss may have dropped the tail of one future log segment but kept the next segment, leaving a gap.
-  const std::string_view stop = shard_.replicas.directories->find(future->log_dir())->files->last_stop();
+  const std::string_view stop = shard_.replicas.directories->find(future->log_dir())->files->last_shutdown();
   const bool may_have_holes = stop != "clean" && stop != "killed";
   log_info("resuming the move of {}-{} from {} to {} at offset {}", partition.topic(), partition.index(),
            partition.log().log_dir(), future->log_dir(),
            may_have_holes ? partition.log().log_start_offset() : future->log_end_offset());
-  add(key, {.begins_anew = partition.log().config().is_compacted || may_have_holes});
+  add(key, {.needs_reset = partition.log().config().is_compacted || may_have_holes});
 }
 
 void ShardMover::add(PartitionKey key, Move move) {
@@ -96,12 +96,12 @@ void ShardMover::add(PartitionKey key, Move move) {
 }
 
 // Removes the move once its current step has finished. Returns its future log, or null if there is none.
-task<std::shared_ptr<Log>> ShardMover::end(PartitionKey key) {
+task<std::shared_ptr<Log>> ShardMover::cancel(PartitionKey key) {
   while (true) {
     const auto found = moves_.find(key);
     if (found == moves_.end()) co_return nullptr;
     if (!found->second.is_busy) break;
-    found->second.is_asked_to_end = true;
+    found->second.cancel_requested = true;
     changed_.notify_all();
     (void)co_await changed_.wait();
   }
@@ -111,29 +111,29 @@ task<std::shared_ptr<Log>> ShardMover::end(PartitionKey key) {
 }
 
 std::shared_ptr<Log> ShardMover::take_future(PartitionKey key) {
-  auto taken = shard_.futures.extract(key);
-  return taken.empty() ? nullptr : std::move(taken.mapped());
+  auto entry = shard_.futures.extract(key);
+  return entry.empty() ? nullptr : std::move(entry.mapped());
 }
 
 task<void> ShardMover::release(PartitionKey key) {
-  const auto turn = co_await changing_.lock();
-  if (const auto future = co_await end(key)) co_await shard_.replicas.directories->delete_log(shard_, future);
+  const auto lock = co_await request_mutex_.lock();
+  if (const auto future = co_await cancel(key)) co_await shard_.replicas.directories->delete_log(shard_, future);
 }
 
 task<void> ShardMover::directory_failed(const LogDir& directory) {
-  const auto turn = co_await changing_.lock();
-  for (const View& move : moves()) {
+  const auto lock = co_await request_mutex_.lock();
+  for (const MoveStatus& move : moves()) {
     const auto found = shard_.partitions.find(move.key);
     if (found == shard_.partitions.end()) continue;  // deleted concurrently
     const std::shared_ptr<Partition> partition = found->second;
     if (move.future->log_dir() != directory.path() && partition->log().log_dir() != directory.path()) continue;
-    const auto future = co_await end(move.key);
+    const auto future = co_await cancel(move.key);
     if (future == nullptr) continue;  // the move completed while we waited
     log_warning("stopped moving {}-{} to {}, because a log directory has failed", partition->topic(),
                 partition->index(), future->log_dir());
     if (!future->is_offline()) (void)co_await future->close();
     co_await future->abandon();
-    neighbors_.cleaner.of(shard_).resume(move.key);
+    dependencies_.cleaner.of(shard_).resume(move.key);
   }
 }
 
@@ -166,16 +166,16 @@ task<void> ShardMover::run() {
     else if (!move.has_failed)
       queue_.push_back(key);
     else
-      neighbors_.cleaner.of(shard_).resume(key);  // a failed move is not resumed
+      dependencies_.cleaner.of(shard_).resume(key);  // a failed move is not resumed
     changed_.notify_all();
     co_await runtime::yield();
   }
 }
 
-task<void> ShardMover::wait_for_io(const Move& move, uint64_t bytes) {
-  const IoThrottle::Pause pause = throttle_.pause_for(bytes, shard_.shard.now_us());
-  while (!stopping_ && !move.is_asked_to_end && !throttle_.is_over(pause, shard_.shard.now_us()))
-    (void)co_await changed_.wait_until(pause.until_us);
+task<void> ShardMover::wait_for_throttle(const Move& move, uint64_t bytes) {
+  const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
+  while (!stopping_ && !move.cancel_requested && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+    (void)co_await changed_.wait_until(delay.until_us);
 }
 
 void ShardMover::failed(Move& move, const Log& future, const storage::Error& error) {
@@ -195,41 +195,41 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
     move.has_failed = true;  // directory_failed() removes the move
     co_return;
   }
-  for (int i = 0; i < steps_in_turn && !stopping_ && !move.is_asked_to_end; ++i) {
-    const Offset end = current->log_end_offset();
+  for (int i = 0; i < max_chunks_per_step && !stopping_ && !move.cancel_requested; ++i) {
+    const Offset end_offset = current->log_end_offset();
     const auto copied = co_await copy(*partition, *future, move);
     if (!copied) co_return failed(move, *future, copied.error());
     counters_.copied_bytes->add(*copied);
-    co_await wait_for_io(move, *copied);
-    if (stopping_ || move.is_asked_to_end) co_return;
+    co_await wait_for_throttle(move, *copied);
+    if (stopping_ || move.cancel_requested) co_return;
     // Under constant load the future log never fully catches up. Promote it once it has every record that existed when
     // this step began, and copy the rest while appends are blocked.
-    if (future->log_end_offset() >= end) co_return co_await promote(partition, future, move);
+    if (future->log_end_offset() >= end_offset) co_return co_await promote(partition, future, move);
   }
 }
 
 // Copies the next chunk and returns its size in bytes. If the log was truncated, first truncates the future log to
 // match.
 task<storage::log_result<uint64_t>> ShardMover::copy(Partition& partition, Log& future, Move& move) {
-  const runtime::Mutex::Held held = co_await partition.hold_truncations();
+  const runtime::Mutex::Guard lock = co_await partition.lock_truncations();
   Log& current = partition.log();
-  if (std::exchange(move.begins_anew, false))
+  if (std::exchange(move.needs_reset, false))
     MOLDAU_CO_CHECK(co_await future.truncate_fully_and_start_at(current.log_start_offset()));
   if (move.aligned_at != partition.truncations()) MOLDAU_CO_CHECK(co_await storage::align_future(current, future));
   move.aligned_at = partition.truncations();
   // Copy at most 100 ms worth of quota, because a large chunk would temporarily exceed a low rate.
   const auto max_bytes =
-      static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, copy_least_bytes, copy_most_bytes));
+      static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, min_copy_bytes, max_copy_bytes));
   co_return co_await storage::copy_to_future(current, future, max_bytes, buffer_);
 }
 
 task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared_ptr<Log> future, Move& move) {
   const std::shared_ptr<Log> current = partition->shared_log();
   if (const auto flushed = co_await future->flush(); !flushed) co_return failed(move, *future, flushed.error());
-  const auto held = co_await partition->hold_appends();
+  const auto lock = co_await partition->lock_appends();
   if (move.aligned_at != partition->truncations()) co_return;
   const auto promoted = co_await storage::promote_future(*current, *future, [&] {
-    partition->take_log(future, partition->has_commits() ? &shard_.commits_of(*future) : nullptr);
+    partition->replace_log(future, partition->has_group_commit() ? &shard_.group_commit_for(*future) : nullptr);
   });
   if (!promoted) co_return failed(move, *future, promoted.error());
   if (!*promoted) co_return;
@@ -238,20 +238,20 @@ task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared
 }
 
 // Called after promotion. Deletes the old log and reports the new directory.
-task<void> ShardMover::finish(PartitionKey key, std::shared_ptr<Log> replaced, std::shared_ptr<Log> taken) {
+task<void> ShardMover::finish(PartitionKey key, std::shared_ptr<Log> replaced, std::shared_ptr<Log> promoted) {
   Replicas& replicas = shard_.replicas;
   const std::string from = replaced->log_dir();
-  co_await neighbors_.scrubber.of(shard_).release(key);
+  co_await dependencies_.scrubber.of(shard_).release(key);
   co_await replicas.directories->delete_log(shard_, std::move(replaced));
-  neighbors_.cleaner.of(shard_).resume(key);
+  dependencies_.cleaner.of(shard_).resume(key);
   counters_.finished->add();
-  log_info("moved {}-{} from {} to {}", taken->topic(), taken->partition(), from, taken->log_dir());
-  const Uuid directory = replicas.directories->find(taken->log_dir())->id;
-  co_await runtime::call_on(replicas.first_shard().shard, [&] { return tell_of_move(key, directory); });
+  log_info("moved {}-{} from {} to {}", promoted->topic(), promoted->partition(), from, promoted->log_dir());
+  const Uuid directory = replicas.directories->find(promoted->log_dir())->id;
+  co_await runtime::call_on(replicas.first_shard().shard, [&] { return report_move(key, directory); });
 }
 
-task<void> ShardMover::tell_of_move(PartitionKey key, Uuid directory) {
-  neighbors_.assignments.note(key, directory);
+task<void> ShardMover::report_move(PartitionKey key, Uuid directory) {
+  dependencies_.assignments.enqueue(key, directory);
   co_await shard_.replicas.directories->checkpoint_recovery_points(shard_.replicas);
   co_await shard_.replicas.directories->checkpoint_high_watermarks(shard_.replicas);
 }

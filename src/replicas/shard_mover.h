@@ -27,7 +27,7 @@ class Scrubber;
 struct LogDir;
 
 // The components that a move must coordinate with, because they use the same logs or report their location.
-struct MoveNeighbors {
+struct MoveDependencies {
   Cleaner& cleaner;
   Scrubber& scrubber;
   DirectoryAssignments& assignments;
@@ -35,7 +35,7 @@ struct MoveNeighbors {
 
 class ShardMover {
  public:
-  ShardMover(ReplicaShard& shard, IoThrottle& throttle, MoveNeighbors neighbors);
+  ShardMover(ReplicaShard& shard, IoThrottle& throttle, MoveDependencies dependencies);
   ~ShardMover();
 
   // Starts moving the partition to `target`, and cancels a move to any other directory. If the partition is already in
@@ -57,20 +57,20 @@ class ShardMover {
   // Returns when the loop has exited. The future logs stay open in ReplicaShard::futures.
   runtime::task<void> stop();
 
-  struct View {
+  struct MoveStatus {
     PartitionKey key;
     std::shared_ptr<storage::Log> future;
     int64_t lag = 0;  // records
   };
-  [[nodiscard]] std::vector<View> moves() const;
+  [[nodiscard]] std::vector<MoveStatus> moves() const;
 
  private:
   // The state of a move. Its future log is in ReplicaShard::futures.
   struct Move {
-    bool begins_anew = false;            // discard the future log's contents
+    bool needs_reset = false;            // discard the future log's contents
     std::optional<uint64_t> aligned_at;  // Partition::truncations() when the future log was last aligned
     bool is_busy = false;                // step() is running
-    bool is_asked_to_end = false;
+    bool cancel_requested = false;
     bool has_failed = false;
   };
 
@@ -79,23 +79,23 @@ class ShardMover {
   runtime::task<storage::log_result<uint64_t>> copy(Partition& partition, storage::Log& future, Move& move);
   runtime::task<void> promote(std::shared_ptr<Partition> partition, std::shared_ptr<storage::Log> future, Move& move);
   runtime::task<void> finish(PartitionKey key, std::shared_ptr<storage::Log> replaced,
-                             std::shared_ptr<storage::Log> taken);
-  runtime::task<void> tell_of_move(PartitionKey key, Uuid directory);  // on shard 0
-  runtime::task<void> wait_for_io(const Move& move, uint64_t bytes);
-  runtime::task<std::shared_ptr<storage::Log>> end(PartitionKey key);
+                             std::shared_ptr<storage::Log> promoted);
+  runtime::task<void> report_move(PartitionKey key, Uuid directory);  // on shard 0
+  runtime::task<void> wait_for_throttle(const Move& move, uint64_t bytes);
+  runtime::task<std::shared_ptr<storage::Log>> cancel(PartitionKey key);
   void failed(Move& move, const storage::Log& future, const storage::Error& error);
   std::shared_ptr<storage::Log> take_future(PartitionKey key);
   void add(PartitionKey key, Move move);
 
   ReplicaShard& shard_;
   IoThrottle& throttle_;
-  MoveNeighbors neighbors_;
+  MoveDependencies dependencies_;
   std::unordered_map<PartitionKey, Move, PartitionKeyHash> moves_;
   std::deque<PartitionKey> queue_;
   Bytes buffer_;
   bool stopping_ = false;
-  runtime::Mutex changing_;  // serializes requests to start or cancel moves
-  runtime::Signal changed_;  // signaled on step completion, cancellation, a new move, or shutdown
+  runtime::Mutex request_mutex_;  // serializes requests to start or cancel moves
+  runtime::Signal changed_;       // signaled on step completion, cancellation, a new move, or shutdown
   runtime::Scope loop_;
   struct Counters {
     Counter *copied_bytes, *finished, *failed;

@@ -39,13 +39,13 @@ class ShardRepairer {
   runtime::task<void> repair(PartitionKey key);
   // Both return an error message, or an empty string on success. The first tries each other replica in turn.
   runtime::task<std::string> repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition);
-  runtime::task<std::string> truncate_damage(PartitionKey key, std::shared_ptr<Partition> partition);
-  runtime::task<storage::log_result<>> read_through(PartitionKey key, OtherReplica source, const storage::Log& log);
-  [[nodiscard]] const metadata::Partition* described(PartitionKey key) const;
+  runtime::task<std::string> truncate_corruption(PartitionKey key, std::shared_ptr<Partition> partition);
+  runtime::task<storage::log_result<>> verify_source(PartitionKey key, PeerReplica source, const storage::Log& log);
+  [[nodiscard]] const metadata::Partition* registration(PartitionKey key) const;
   [[nodiscard]] bool may_truncate(PartitionKey key) const;
   [[nodiscard]] std::vector<int32_t> sources(PartitionKey key) const;
-  runtime::task<storage::log_result<storage::ReplicaRecords>> fetch(PartitionKey key, OtherReplica source, Offset from);
-  void tell(const storage::Log& log, int32_t source, const storage::RepairOutcome& outcome);
+  runtime::task<storage::log_result<storage::ReplicaRecords>> fetch(PartitionKey key, PeerReplica source, Offset from);
+  void report_repair(const storage::Log& log, int32_t source, const storage::RepairOutcome& outcome);
 
   ReplicaShard& shard_;
   Cleaner& cleaner_;

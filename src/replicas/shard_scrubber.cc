@@ -29,23 +29,23 @@ task<void> ShardScrubber::stop() {
   co_await work_.join();
 }
 
-void ShardScrubber::take_settings(ScrubSettings settings) {
+void ShardScrubber::apply_settings(ScrubSettings settings) {
   settings_ = settings;
   changed_.notify_all();
 }
 
 task<void> ShardScrubber::run() {
-  const auto is_on = [this] { return !stopping_ && settings_.bytes_per_second > 0; };
+  const auto is_enabled = [this] { return !stopping_ && settings_.bytes_per_second > 0; };
   while (!stopping_) {
-    if (!is_on()) {
+    if (!is_enabled()) {
       (void)co_await changed_.wait();
       continue;
     }
-    const int64_t began_us = shard_.shard.now_us();
+    const int64_t start_us = shard_.shard.now_us();
     if (!co_await pass()) continue;
     last_pass_ms_ = shard_.replicas.wall_clock_ms();
-    while (is_on()) {
-      const int64_t due_us = began_us + std::clamp<int64_t>(settings_.interval_ms, 1000, INT64_MAX / 4000) * 1000;
+    while (is_enabled()) {
+      const int64_t due_us = start_us + std::clamp<int64_t>(settings_.interval_ms, 1000, INT64_MAX / 4000) * 1000;
       if (shard_.shard.now_us() >= due_us) break;
       (void)co_await changed_.wait_until(due_us);
     }
@@ -53,24 +53,24 @@ task<void> ShardScrubber::run() {
 }
 
 task<bool> ShardScrubber::pass() {
-  struct Place {
+  struct Cursor {
     PartitionKey key;
     Offset after = no_offset;
   };
-  std::vector<Place> places;
-  for (const auto& [key, partition] : shard_.partitions) places.push_back({key});
-  if (places.empty()) co_return true;
-  const auto first = static_cast<uint64_t>(shard_.replicas.wall_clock_ms()) % places.size();
-  std::ranges::rotate(places, places.begin() + static_cast<ptrdiff_t>(first));
-  while (!places.empty()) {
-    std::vector<Place> left;
-    for (const Place& place : places) {
-      const auto reached = co_await scrub_next(place.key, place.after);
+  std::vector<Cursor> cursors;
+  for (const auto& [key, partition] : shard_.partitions) cursors.push_back({key});
+  if (cursors.empty()) co_return true;
+  const auto first = static_cast<uint64_t>(shard_.replicas.wall_clock_ms()) % cursors.size();
+  std::ranges::rotate(cursors, cursors.begin() + static_cast<ptrdiff_t>(first));
+  while (!cursors.empty()) {
+    std::vector<Cursor> remaining;
+    for (const Cursor& cursor : cursors) {
+      const auto reached = co_await scrub_next(cursor.key, cursor.after);
       if (stopping_ || settings_.bytes_per_second <= 0) co_return false;
-      if (reached) left.push_back({place.key, *reached});
+      if (reached) remaining.push_back({cursor.key, *reached});
       co_await runtime::yield();
     }
-    places = std::move(left);
+    cursors = std::move(remaining);
   }
   co_return true;
 }
@@ -85,37 +85,37 @@ task<std::optional<Offset>> ShardScrubber::scrub_next(PartitionKey key, Offset a
       segments, [after](const storage::SegmentPtr& segment) { return segment->base_offset() > after; });
   if (next == segments.end()) co_return std::nullopt;
   const storage::SegmentPtr segment = *next;
-  storage::ExaminationTerms terms;
-  terms.block_bytes = block_bytes;
-  terms.leaves_cache = true;
-  terms.should_stop = [this] { return must_stop(); };
-  terms.throttle = [this](uint64_t bytes) { return wait_for_io(bytes); };
+  storage::SegmentVerificationOptions options;
+  options.block_bytes = block_bytes;
+  options.drops_page_cache = true;
+  options.should_stop = [this] { return must_stop(); };
+  options.throttle = [this](uint64_t bytes) { return wait_for_throttle(bytes); };
   current_ = key;
-  const auto examined = co_await log->examine(segment, terms);
-  const bool was_asked_to_leave = asked_to_leave_;
+  const auto verified = co_await log->verify_segment(segment, options);
+  const bool was_released = release_requested_;
   current_.reset();
-  asked_to_leave_ = false;
+  release_requested_ = false;
   changed_.notify_all();
-  if (was_asked_to_leave) co_return std::nullopt;
-  if (!examined) {
+  if (was_released) co_return std::nullopt;
+  if (!verified) {
     log_error("cannot verify the segment of {}-{} at offset {}: {}", log->topic(), log->partition(),
-              segment->base_offset(), examined.error().message);
-  } else if (*examined) {
+              segment->base_offset(), verified.error().message);
+  } else if (*verified) {
     bytes_->add(segment->size_bytes());
     segments_->add();
   }
   co_return segment->base_offset();
 }
 
-task<void> ShardScrubber::wait_for_io(uint64_t bytes) {
-  const IoThrottle::Pause pause = throttle_.pause_for(bytes, shard_.shard.now_us());
-  while (!must_stop() && !throttle_.is_over(pause, shard_.shard.now_us()))
-    (void)co_await changed_.wait_until(pause.until_us);
+task<void> ShardScrubber::wait_for_throttle(uint64_t bytes) {
+  const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
+  while (!must_stop() && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+    (void)co_await changed_.wait_until(delay.until_us);
 }
 
 task<void> ShardScrubber::release(PartitionKey key) {
   while (current_ && *current_ == key) {
-    asked_to_leave_ = true;
+    release_requested_ = true;
     changed_.notify_all();
     (void)co_await changed_.wait();
   }

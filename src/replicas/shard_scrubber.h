@@ -25,7 +25,7 @@ class ShardScrubber {
   void start();
   // Aborts the current pass. Corruption found so far stays quarantined.
   runtime::task<void> stop();
-  void take_settings(ScrubSettings settings);
+  void apply_settings(ScrubSettings settings);
   // Stops verifying a log that is about to be closed. First remove its partition from the shard, or replace the
   // partition's log.
   runtime::task<void> release(PartitionKey key);
@@ -39,8 +39,8 @@ class ShardScrubber {
   runtime::task<bool> pass();
   // Verifies the first segment with a base offset above `after`. Returns that base offset, or null if there is none.
   runtime::task<std::optional<Offset>> scrub_next(PartitionKey key, Offset after);
-  [[nodiscard]] bool must_stop() const { return stopping_ || settings_.bytes_per_second <= 0 || asked_to_leave_; }
-  runtime::task<void> wait_for_io(uint64_t bytes);
+  [[nodiscard]] bool must_stop() const { return stopping_ || settings_.bytes_per_second <= 0 || release_requested_; }
+  runtime::task<void> wait_for_throttle(uint64_t bytes);
 
   ReplicaShard& shard_;
   IoThrottle& throttle_;
@@ -48,7 +48,7 @@ class ShardScrubber {
   int64_t last_pass_ms_;
   bool stopping_ = false;
   std::optional<PartitionKey> current_;  // the partition whose segment is being verified
-  bool asked_to_leave_ = false;          // release() waits for `current_`
+  bool release_requested_ = false;       // release() waits for `current_`
   runtime::Signal changed_;
   runtime::Scope work_;
   Counter* bytes_;

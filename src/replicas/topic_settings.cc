@@ -25,7 +25,7 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
 storage::LogConfig log_config(const metadata::TopicConfig& config) {
   storage::LogConfig log;
   log.is_compacted = config.cleanup_compact;
-  log.is_deleted = config.cleanup_delete;
+  log.has_delete_policy = config.cleanup_delete;
   log.segment_bytes = static_cast<uint32_t>(config.effective_segment_bytes());
   log.segment_ms = config.segment_ms;
   log.segment_jitter_ms = config.segment_jitter_ms;

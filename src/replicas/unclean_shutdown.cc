@@ -22,9 +22,9 @@ using storage::log_result;
 
 namespace {
 
-constexpr std::string_view note_file = ".moldau_kept";
-constexpr int64_t eligible_patience_us = 10'000'000;
-constexpr int64_t patience_us = 30'000'000;
+constexpr std::string_view durable_marker_file = ".moldau_kept";
+constexpr int64_t eligible_replica_timeout_us = 10'000'000;
+constexpr int64_t any_replica_timeout_us = 30'000'000;
 constexpr int64_t retry_interval_ms = 200;
 
 bool has_log_directory(const Replicas& replicas, const metadata::Topic& topic, int32_t partition) {
@@ -34,7 +34,7 @@ bool has_log_directory(const Replicas& replicas, const metadata::Topic& topic, i
 }
 
 // Whether every partition that this broker is eligible to lead has moldau.durable.acks and a local log.
-bool are_durable_and_here(const Replicas& replicas, const metadata::MetadataImage& image) {
+bool are_logs_durable_and_present(const Replicas& replicas, const metadata::MetadataImage& image) {
   const int32_t id = replicas.config.node_id.value();
   const metadata::TopicConfig defaults = metadata::topic_defaults(replicas.effective_config(image));
   for (const auto& [name, topic] : image.topics_by_name) {
@@ -52,28 +52,28 @@ bool are_durable_and_here(const Replicas& replicas, const metadata::MetadataImag
 }
 
 // Compares one log with those of other replicas.
-class Comparison {
+class LogComparison {
  public:
-  Comparison(ReplicaShard& shard, std::shared_ptr<Partition> partition)
+  LogComparison(ReplicaShard& shard, std::shared_ptr<Partition> partition)
       : shard_(&shard), partition_(std::move(partition)), log_(partition_->shared_log()) {}
 
   // The leader, or all other replicas if there is no leader. Empty if this broker cannot be elected.
-  [[nodiscard]] std::vector<int32_t> brokers_to_ask() const {
-    const metadata::Partition* now = described();
-    if (now == nullptr || is_settled_ || log_->is_offline()) return {};
-    if (!now->is_eligible(self()) && now->last_known_elr != std::vector{self()}) return {};
-    std::vector<int32_t> brokers = now->leader == metadata::no_leader ? now->replicas : std::vector{now->leader};
+  [[nodiscard]] std::vector<int32_t> brokers_to_query() const {
+    const metadata::Partition* state = registration();
+    if (state == nullptr || is_settled_ || log_->is_offline()) return {};
+    if (!state->is_eligible(self()) && state->last_known_elr != std::vector{self()}) return {};
+    std::vector<int32_t> brokers = state->leader == metadata::no_leader ? state->replicas : std::vector{state->leader};
     std::erase_if(brokers, [this](int32_t broker) { return broker == self() || compared_.contains(broker); });
     return brokers;
   }
 
-  [[nodiscard]] bool is_worth_waiting(int64_t waited_us) const {
+  [[nodiscard]] bool should_keep_waiting(int64_t waited_us) const {
     const auto is_eligible = [this](int32_t broker) {
-      return described()->is_eligible(broker) && !described()->is_lost(broker);
+      return registration()->is_eligible(broker) && !registration()->is_lost(broker);
     };
-    if (std::ranges::none_of(brokers_to_ask(), is_eligible) || described()->is_lost(self())) return false;
-    if (waited_us < (compared_.empty() ? patience_us : eligible_patience_us)) return true;
-    if (!log_->damage().is_any())
+    if (std::ranges::none_of(brokers_to_query(), is_eligible) || registration()->is_lost(self())) return false;
+    if (waited_us < (compared_.empty() ? any_replica_timeout_us : eligible_replica_timeout_us)) return true;
+    if (!log_->corruption().is_corrupt())
       log_warning(
           "{}-{}: no other eligible replica responded after an unclean shutdown; continuing with the local log, which "
           "ends at offset {}",
@@ -82,24 +82,24 @@ class Comparison {
   }
 
   // Returns false if the connection failed.
-  task<bool> compare_with(int32_t broker, OtherReplica other) {
+  task<bool> compare_with(int32_t broker, PeerReplica peer) {
     const Offset before = log_->log_end_offset();
-    const log_result<> outcome = co_await take_missing(other);
+    const log_result<> outcome = co_await fetch_missing(peer);
     if (log_->log_end_offset() != before)
       log_info(
           "{}-{}: the log ended at offset {} after an unclean shutdown, and now ends at offset {}, matching node {}",
           partition_->topic(), partition_->index(), before, log_->log_end_offset(), broker);
     if (!outcome) co_return outcome.error().code != ErrorCode::network_exception;
     compared_.insert(broker);
-    const metadata::Partition* now = described();
-    is_settled_ = now == nullptr || (now->is_eligible(broker) && !now->is_lost(broker));
+    const metadata::Partition* state = registration();
+    is_settled_ = state == nullptr || (state->is_eligible(broker) && !state->is_lost(broker));
     co_return true;
   }
 
  private:
   [[nodiscard]] int32_t self() const { return shard_->replicas.config.node_id.value(); }
 
-  [[nodiscard]] const metadata::Partition* described() const {
+  [[nodiscard]] const metadata::Partition* registration() const {
     const metadata::Topic* topic = shard_->image->find_topic(partition_->topic_id());
     return topic == nullptr ? nullptr : topic->find(partition_->index());
   }
@@ -111,15 +111,16 @@ class Comparison {
 
   // The log whose last record has the higher epoch, or else the longer log, is more up to date (Raft paper, section
   // 5.4.1).
-  task<log_result<>> take_missing(OtherReplica other) {
+  task<log_result<>> fetch_missing(PeerReplica peer) {
     for (bool has_appended = false;;) {
       const Offset end = log_->log_end_offset();
-      const auto answer = co_await other.fetch(*partition_, {end, true, last_epoch()});
-      if (!answer && answer.error().code == ErrorCode::offset_out_of_range) co_return log_result<>{};  // ours is newer
-      if (!answer) co_return fail(answer.error());
+      const auto response = co_await peer.fetch(*partition_, {end, true, last_epoch()});
+      if (!response && response.error().code == ErrorCode::offset_out_of_range)
+        co_return log_result<>{};  // ours is newer
+      if (!response) co_return fail(response.error());
       if (partition_->leader_id() != metadata::no_leader)
         co_return log_result<>{};  // there is a leader, so the replica fetcher takes over
-      const auto& data = answer->data();
+      const auto& data = response->data();
       const LeaderEpoch epoch(partition_->leader_epoch());
       if (data.diverging_epoch.epoch >= 0) {
         const EpochEnd diverging{LeaderEpoch(data.diverging_epoch.epoch), Offset(data.diverging_epoch.end_offset)};
@@ -127,7 +128,7 @@ class Comparison {
                                                                      .end = end,
                                                                      .high_watermark = log_->high_watermark(),
                                                                      .epochs = log_->leader_epochs()});
-        MOLDAU_CO_TRY(const LeaderEpoch newest, co_await newest_epoch(other, to));
+        MOLDAU_CO_TRY(const LeaderEpoch newest, co_await newest_epoch(peer, to));
         if (newest <= last_epoch() || to < log_->high_watermark()) co_return log_result<>{};
         MOLDAU_CO_CHECK(co_await log_->truncate_to(to, epoch));
         continue;
@@ -140,7 +141,7 @@ class Comparison {
         MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(load_be<int64_t>(records.data())), epoch));
       // The other replica may have removed a tombstone whose deleted record is still in this log.
       if (log_->config().is_compacted && has_gaps(records, end)) {
-        log_->note_damage({.from = Offset(0)}, "another replica has compacted records that this one lacks");
+        log_->record_corruption({.from = Offset(0)}, "another replica has compacted records that this one lacks");
         break;
       }
       MOLDAU_CO_CHECK(co_await log_->append_as_follower(records, epoch));
@@ -150,15 +151,15 @@ class Comparison {
   }
 
   // The leader epoch of the other replica's last record, if that record is at or after `from`.
-  task<log_result<LeaderEpoch>> newest_epoch(OtherReplica other, Offset from) {
+  task<log_result<LeaderEpoch>> newest_epoch(PeerReplica peer, Offset from) {
     LeaderEpoch newest = no_leader_epoch;
     while (true) {
-      const auto answer = co_await other.fetch(*partition_, {from, true});
-      if (!answer) co_return fail(answer.error());
+      const auto response = co_await peer.fetch(*partition_, {from, true});
+      if (!response) co_return fail(response.error());
       const Offset before = from;
-      protocol::BatchCursor cursor(answer->data().records.bytes);
+      protocol::BatchCursor cursor(response->data().records.bytes);
       for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
-        const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+        const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);
         newest = std::max(newest, header.leader_epoch);
         from = header.next_offset();
       }
@@ -174,29 +175,31 @@ class Comparison {
 };
 
 // One connection serves all logs.
-task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<Comparison>& open) {
+task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<LogComparison>& pending) {
   runtime::Scope scope;
-  if (const auto other = co_await OtherReplica::connect(shard, scope, broker)) {
-    for (Comparison& comparison : open)
-      if (std::ranges::count(comparison.brokers_to_ask(), broker) > 0 &&
-          !co_await comparison.compare_with(broker, *other))
+  if (const auto peer = co_await PeerReplica::connect(shard, scope, broker)) {
+    for (LogComparison& comparison : pending)
+      if (std::ranges::count(comparison.brokers_to_query(), broker) > 0 &&
+          !co_await comparison.compare_with(broker, *peer))
         break;
-    other->close();
+    peer->close();
   }
   co_await scope.join();
 }
 
-task<void> compare_on(ReplicaShard& shard) {
-  std::vector<Comparison> open;
-  for (const auto& [key, partition] : shard.partitions) open.emplace_back(shard, partition);
-  const int64_t began_us = shard.shard.now_us();
+task<void> compare_on_shard(ReplicaShard& shard) {
+  std::vector<LogComparison> pending;
+  for (const auto& [key, partition] : shard.partitions) pending.emplace_back(shard, partition);
+  const int64_t start_us = shard.shard.now_us();
   while (!shard.replicas.is_stopping) {
     std::set<int32_t> brokers;
-    for (const Comparison& comparison : open)
-      for (const int32_t broker : comparison.brokers_to_ask()) brokers.insert(broker);
-    for (const int32_t broker : brokers) co_await compare_with_broker(shard, broker, open);
-    std::erase_if(open, [&](const Comparison& one) { return !one.is_worth_waiting(shard.shard.now_us() - began_us); });
-    if (open.empty()) break;
+    for (const LogComparison& comparison : pending)
+      for (const int32_t broker : comparison.brokers_to_query()) brokers.insert(broker);
+    for (const int32_t broker : brokers) co_await compare_with_broker(shard, broker, pending);
+    std::erase_if(pending, [&](const LogComparison& comparison) {
+      return !comparison.should_keep_waiting(shard.shard.now_us() - start_us);
+    });
+    if (pending.empty()) break;
     co_await runtime::sleep_ms(retry_interval_ms);
   }
 }
@@ -207,38 +210,38 @@ task<void> compare_on(ReplicaShard& shard) {
 
 task<bool> UncleanShutdown::has_kept_records(const metadata::MetadataImage& image, Uuid incarnation) {
   const metadata::Broker* self = image.find_broker(replicas_.config.node_id.value());
-  const bool was_only_killed =
-      self != nullptr && replicas_.directories->was_only_killed(self->epoch) && !MOLDAU_MUTANT("kill-taken-for-a-loss");
-  if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_only_killed;
+  const bool was_process_crash = self != nullptr && replicas_.directories->was_process_crash(self->epoch) &&
+                                 !MOLDAU_MUTANT("kill-taken-for-a-loss");
+  if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_process_crash;
   const bool has_kept =
-      self != nullptr && co_await read_notes(self->incarnation_id) && are_durable_and_here(replicas_, image);
+      self != nullptr && co_await read_markers(self->incarnation_id) && are_logs_durable_and_present(replicas_, image);
   // Keep the previous incarnation id: if this process exits before it registers, the metadata still has that id.
   const std::string last = has_kept ? self->incarnation_id.to_string() + "\n" : "";
-  co_await write_notes(last + incarnation.to_string() + "\n");
-  co_return has_kept || was_only_killed;
+  co_await write_markers(last + incarnation.to_string() + "\n");
+  co_return has_kept || was_process_crash;
 }
 
 task<void> UncleanShutdown::compare_logs() {
-  if (!MOLDAU_MUTANT("cut-log-may-lead")) co_await replicas_.shards.on_all(compare_on);
+  if (!MOLDAU_MUTANT("cut-log-may-lead")) co_await replicas_.shards.on_all(compare_on_shard);
 }
 
-task<bool> UncleanShutdown::read_notes(Uuid last_incarnation) {
+task<bool> UncleanShutdown::read_markers(Uuid last_incarnation) {
   for (const auto& directory : replicas_.directories->directories()) {
-    const auto note = co_await runtime::read_file(replicas_.environment.files(),
-                                                  fmt::format("{}/{}", directory->path(), note_file), 4096);
-    if (directory->is_offline() || !note ||
-        !without_checksum(as_text(*note)).value_or("").contains(last_incarnation.to_string()))
+    const auto marker = co_await runtime::read_file(replicas_.environment.files(),
+                                                    fmt::format("{}/{}", directory->path(), durable_marker_file), 4096);
+    if (directory->is_offline() || !marker ||
+        !without_checksum(as_text(*marker)).value_or("").contains(last_incarnation.to_string()))
       co_return false;
   }
   co_return true;
 }
 
-task<void> UncleanShutdown::write_notes(std::string incarnations) {
+task<void> UncleanShutdown::write_markers(std::string incarnations) {
   const std::string text = with_checksum(std::move(incarnations));
   for (const auto& directory : replicas_.directories->directories()) {
     if (directory->is_offline()) continue;
     const auto written = co_await runtime::write_file_atomically(
-        replicas_.environment.files(), fmt::format("{}/{}", directory->path(), note_file), to_bytes(text));
+        replicas_.environment.files(), fmt::format("{}/{}", directory->path(), durable_marker_file), to_bytes(text));
     if (!written)
       log_warning("after a power loss, the controller will not trust the records in {}: {}", directory->path(),
                   written.error().message());

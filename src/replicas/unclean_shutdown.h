@@ -36,8 +36,8 @@ class UncleanShutdown {
   [[nodiscard]] runtime::task<void> compare_logs();
 
  private:
-  [[nodiscard]] runtime::task<bool> read_notes(Uuid last_incarnation);
-  [[nodiscard]] runtime::task<void> write_notes(std::string incarnations);
+  [[nodiscard]] runtime::task<bool> read_markers(Uuid last_incarnation);
+  [[nodiscard]] runtime::task<void> write_markers(std::string incarnations);
 
   Replicas& replicas_;
 };

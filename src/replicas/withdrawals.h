@@ -45,13 +45,13 @@ class Withdrawals {
   [[nodiscard]] std::vector<std::string> problems() const;
 
  private:
-  struct OfShard;
+  struct ShardState;
 
-  [[nodiscard]] runtime::task<void> review(OfShard& own);
+  [[nodiscard]] runtime::task<void> check_replicas(ShardState& state);
 
   Replicas& replicas_;
   DirectoryAssignments& assignments_;
-  runtime::PerShard<OfShard> shards_;
+  runtime::PerShard<ShardState> shards_;
 };
 
 }  // namespace moldau::replicas

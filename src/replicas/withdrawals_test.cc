@@ -14,11 +14,11 @@ metadata::Partition three_replicas(int32_t leader, std::vector<int32_t> isr, std
 }
 
 TEST(Withdrawals, corrupt_replica_is_withdrawn_if_an_intact_one_exists) {
-  for (const ReplicaCondition damage :
+  for (const ReplicaCondition condition :
        {ReplicaCondition{.is_incomplete = true}, {.needs_truncation = true}, {.has_quarantine = true}}) {
-    EXPECT_TRUE(must_withdraw(three_replicas(1, {1, 2}), 1, damage));
-    EXPECT_TRUE(must_withdraw(three_replicas(2, {1, 2}), 1, damage));
-    EXPECT_TRUE(must_withdraw(three_replicas(-1, {}, {1, 2}), 1, damage));
+    EXPECT_TRUE(must_withdraw(three_replicas(1, {1, 2}), 1, condition));
+    EXPECT_TRUE(must_withdraw(three_replicas(2, {1, 2}), 1, condition));
+    EXPECT_TRUE(must_withdraw(three_replicas(-1, {}, {1, 2}), 1, condition));
   }
   EXPECT_FALSE(must_withdraw(three_replicas(1, {1, 2}), 1, {}));
 }

@@ -21,7 +21,7 @@ ControllerForTest::ControllerForTest(int32_t brokers, int32_t min_insync_replica
 }
 
 int64_t ControllerForTest::register_broker(int32_t broker) {
-  Metadata next = newest();
+  Metadata next = latest();
   next.brokers[static_cast<size_t>(broker)] = {.epoch = ++last_broker_epoch_, .is_fenced = true};
   remove(next, broker);
   commit(std::move(next));
@@ -29,20 +29,20 @@ int64_t ControllerForTest::register_broker(int32_t broker) {
 }
 
 void ControllerForTest::fence(int32_t broker) {
-  Metadata next = newest();
+  Metadata next = latest();
   next.brokers[static_cast<size_t>(broker)].is_fenced = true;
   remove(next, broker);
   commit(std::move(next));
 }
 
 void ControllerForTest::unfence(int32_t broker) {
-  Metadata next = newest();
+  Metadata next = latest();
   next.brokers[static_cast<size_t>(broker)].is_fenced = false;
   commit(std::move(next));
 }
 
 void ControllerForTest::elect(int32_t broker) {
-  Metadata next = newest();
+  Metadata next = latest();
   if (!contains(next.isr, broker) || next.brokers[static_cast<size_t>(broker)].is_fenced) return;
   if (next.leader == broker) ++next.leader_epoch;
   next.leader = broker;
@@ -50,12 +50,12 @@ void ControllerForTest::elect(int32_t broker) {
 }
 
 bool ControllerForTest::may_lose_records(int32_t broker) const {
-  const auto is_another = [&](int32_t member) { return member != broker; };
-  return std::ranges::any_of(newest().isr, is_another) || std::ranges::any_of(newest().elr, is_another);
+  const auto is_other = [&](int32_t member) { return member != broker; };
+  return std::ranges::any_of(latest().isr, is_other) || std::ranges::any_of(latest().elr, is_other);
 }
 
 void ControllerForTest::lost_records(int32_t broker) {
-  Metadata next = newest();
+  Metadata next = latest();
   next.brokers[static_cast<size_t>(broker)].is_fenced = true;
   remove(next, broker);
   commit(std::move(next), broker);
@@ -68,7 +68,7 @@ void ControllerForTest::remove(Metadata& next, int32_t broker) const {
 
 // Updates the ELR, elects a new leader if needed, and bumps the epochs.
 void ControllerForTest::commit(Metadata next, std::optional<int32_t> lost) {
-  const Metadata& last = newest();
+  const Metadata& last = latest();
   if (next.isr.size() >= min_insync_replicas_) {
     next.elr.clear();
   } else if (has_elr_) {
@@ -96,15 +96,15 @@ void ControllerForTest::commit(Metadata next, std::optional<int32_t> lost) {
 }
 
 ErrorCode ControllerForTest::alter_isr(int32_t from, int64_t broker_epoch, const IsrProposal& proposal) {
-  Metadata next = newest();
+  Metadata next = latest();
   const auto epoch_of = [&](int32_t broker) { return next.brokers[static_cast<size_t>(broker)].epoch; };
   if (epoch_of(from) != broker_epoch) return ErrorCode::stale_broker_epoch;
   if (proposal.leader_epoch < next.leader_epoch) return ErrorCode::fenced_leader_epoch;
   if (next.leader != from) return ErrorCode::invalid_request;
   if (proposal.partition_epoch < next.partition_epoch) return ErrorCode::invalid_update_version;
   for (const IsrProposal::Member& member : proposal.isr) {
-    const bool is_same_process = member.broker_epoch == -1 || member.broker_epoch == epoch_of(member.broker);
-    if (next.brokers[static_cast<size_t>(member.broker)].is_fenced || !is_same_process)
+    const bool is_same_incarnation = member.broker_epoch == -1 || member.broker_epoch == epoch_of(member.broker);
+    if (next.brokers[static_cast<size_t>(member.broker)].is_fenced || !is_same_incarnation)
       return ErrorCode::ineligible_replica;
   }
   next.isr.clear();

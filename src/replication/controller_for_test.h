@@ -26,7 +26,7 @@ class ControllerForTest {
 
   [[nodiscard]] size_t version() const { return states_.size() - 1; }
   [[nodiscard]] const Metadata& at(size_t version) const { return states_[version]; }
-  [[nodiscard]] const Metadata& newest() const { return states_.back(); }
+  [[nodiscard]] const Metadata& latest() const { return states_.back(); }
 
   // Registers a new incarnation of the broker, initially fenced. Returns its broker epoch.
   int64_t register_broker(int32_t broker);

@@ -6,7 +6,7 @@ namespace moldau::replication {
 
 using protocol::ErrorCode;
 
-static constexpr int64_t first_backoff_ms = 50;
+static constexpr int64_t initial_backoff_ms = 50;
 
 FetchPosition FollowerReplica::next_fetch(const LogView& log) const {
   const auto last = log.epochs.latest();
@@ -15,35 +15,35 @@ FetchPosition FollowerReplica::next_fetch(const LogView& log) const {
 
 // Logs with the same epoch at an offset are identical up to that offset. A response is therefore still valid if the log
 // end offset and last epoch are unchanged since the request.
-static bool is_same_place(const FetchPosition& a, const FetchPosition& b) {
+static bool is_same_position(const FetchPosition& a, const FetchPosition& b) {
   return a.leader_epoch == b.leader_epoch && a.offset == b.offset && a.last_fetched_epoch == b.last_fetched_epoch;
 }
 
 static Truncate truncate(Offset to, const LogView& log) { return {to, std::max<int64_t>(0, log.high_watermark - to)}; }
 
-Step FollowerReplica::on_answer(const FetchAnswer& answer, const LogView& log, int64_t now_ms) {
-  if (!is_same_place(answer.asked, next_fetch(log))) return Ignore{};
-  switch (answer.error) {
+Step FollowerReplica::on_response(const FetchResult& response, const LogView& log, int64_t now_ms) {
+  if (!is_same_position(response.position, next_fetch(log))) return Ignore{};
+  switch (response.error) {
     case ErrorCode::none:
       break;
     case ErrorCode::offset_out_of_range:
-      return AskForOffsets{};
+      return ListLeaderOffsets{};
     case ErrorCode::fenced_leader_epoch:
       return AwaitMetadata{};
     default:
-      return back_off(answer.error, now_ms);
+      return back_off(response.error, now_ms);
   }
   failures_ = 0;
-  if (answer.diverging_epoch) {
-    const Offset to = truncation_offset(*answer.diverging_epoch, log);
+  if (response.diverging_epoch) {
+    const Offset to = truncation_offset(*response.diverging_epoch, log);
     if (to == log.end && MOLDAU_MUTANT("epoch-led-without-writing-kept")) return Ignore{};
     return truncate(to, log);
   }
-  Append step{.leader_high_watermark = answer.high_watermark, .leader_log_start = answer.log_start};
+  Append step{.leader_high_watermark = response.high_watermark, .leader_log_start = response.log_start};
   // The leader's log start offset may be in the middle of a batch, but the response contains the whole batch.
-  const bool has_nothing_left = log.start == log.end || log.end <= answer.log_start;
-  if (has_nothing_left && answer.first_batch && *answer.first_batch < log.end)
-    step.truncate_fully_at = answer.first_batch;
+  const bool is_log_obsolete = log.start == log.end || log.end <= response.log_start;
+  if (is_log_obsolete && response.first_batch && *response.first_batch < log.end)
+    step.truncate_fully_at = response.first_batch;
   return step;
 }
 
@@ -55,17 +55,17 @@ Step FollowerReplica::on_leader_offsets(Offset leader_start, Offset leader_end, 
 
 BackOff FollowerReplica::back_off(ErrorCode reason, int64_t now_ms) {
   // Start with a short backoff: followers often fetch a few milliseconds before a new leader learns of its election.
-  const int64_t pause_ms = std::min(options_.max_backoff_ms, first_backoff_ms << std::min(failures_, 10));
+  const int64_t backoff_ms = std::min(options_.max_backoff_ms, initial_backoff_ms << std::min(failures_, 10));
   ++failures_;
-  return {now_ms + pause_ms, reason};
+  return {now_ms + backoff_ms, reason};
 }
 
 Offset truncation_offset(const EpochEnd& diverging, const LogView& log) {
   Offset to = std::min(diverging.end_offset, log.end);
-  if (const auto own = log.epochs.end_of(diverging.epoch, log.end)) {
+  if (const auto local = log.epochs.end_offset_for(diverging.epoch, log.end)) {
     // Only an epoch present in both logs ends on a batch boundary in both. If this log lacks the epoch, truncate to the
     // end of the preceding one; the next response shows how much of that matches (KIP-279).
-    to = own->epoch == diverging.epoch ? std::min(to, own->end_offset) : own->end_offset;
+    to = local->epoch == diverging.epoch ? std::min(to, local->end_offset) : local->end_offset;
   }
   return MOLDAU_MUTANT("follower-truncates-to-high-watermark") ? std::min(to, log.high_watermark) : to;
 }

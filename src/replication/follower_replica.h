@@ -36,8 +36,8 @@ struct FetchPosition {
 };
 
 // A partition in a Fetch response.
-struct FetchAnswer {
-  FetchPosition asked;  // the position sent in the request
+struct FetchResult {
+  FetchPosition position;  // the position sent in the request
   protocol::ErrorCode error = protocol::ErrorCode::none;
   Offset high_watermark;
   Offset log_start;
@@ -69,11 +69,11 @@ struct Truncate {
 };
 // Truncate fully and restart at `start_offset`: the leader has already deleted the next records.
 struct TruncateFully {
-  Offset at;
+  Offset start_offset;
 };
 // The fetch offset is out of range. Request the leader's log start and end offsets (ListOffsets), and pass them to
 // on_leader_offsets(). If the request fails, call back_off().
-struct AskForOffsets {};
+struct ListLeaderOffsets {};
 // Fetch again at `until_ms`. Log an error for offset_moved_to_tiered_storage, because this replica cannot make progress
 // without the topic's remote segments.
 struct BackOff {
@@ -83,7 +83,7 @@ struct BackOff {
 // Stop fetching until a metadata update delivers the newer leader epoch.
 struct AwaitMetadata {};
 
-using Step = std::variant<Ignore, Append, Truncate, TruncateFully, AskForOffsets, BackOff, AwaitMetadata>;
+using Step = std::variant<Ignore, Append, Truncate, TruncateFully, ListLeaderOffsets, BackOff, AwaitMetadata>;
 
 struct FollowerOptions {
   int64_t max_backoff_ms = 1000;  // replica.fetch.backoff.ms; the first retries are sooner
@@ -95,7 +95,7 @@ class FollowerReplica {
 
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] FetchPosition next_fetch(const LogView& log) const;
-  [[nodiscard]] Step on_answer(const FetchAnswer& answer, const LogView& log, int64_t now_ms);
+  [[nodiscard]] Step on_response(const FetchResult& response, const LogView& log, int64_t now_ms);
   // Handles the leader's log start and end offsets from a replica ListOffsets request. Returns Truncate, TruncateFully
   // or BackOff.
   [[nodiscard]] Step on_leader_offsets(Offset leader_start, Offset leader_end, const LogView& log, int64_t now_ms);

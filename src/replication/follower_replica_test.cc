@@ -17,20 +17,20 @@ LeaderEpochs epochs(std::initializer_list<std::pair<int32_t, int64_t>> starts) {
 class FollowerReplicaTest : public testing::Test {
  protected:
   [[nodiscard]] LogView log() const { return {start_, end_, Offset(25), epochs_}; }
-  [[nodiscard]] FetchAnswer answer(ErrorCode error = ErrorCode::none) const {
+  [[nodiscard]] FetchResult make_response(ErrorCode error = ErrorCode::none) const {
     return {
-        .asked = follower_.next_fetch(log()), .error = error, .high_watermark = Offset(28), .log_start = Offset(12)};
+        .position = follower_.next_fetch(log()), .error = error, .high_watermark = Offset(28), .log_start = Offset(12)};
   }
   template <class Expected>
-  Expected step(const FetchAnswer& given) {
-    const Step taken = follower_.on_answer(given, log(), 1000);
-    EXPECT_TRUE(std::holds_alternative<Expected>(taken)) << taken.index();
-    return std::holds_alternative<Expected>(taken) ? std::get<Expected>(taken) : Expected{};
+  Expected step(const FetchResult& response) {
+    const Step actual = follower_.on_response(response, log(), 1000);
+    EXPECT_TRUE(std::holds_alternative<Expected>(actual)) << actual.index();
+    return std::holds_alternative<Expected>(actual) ? std::get<Expected>(actual) : Expected{};
   }
   Truncate diverging(int32_t epoch, int64_t end) {
-    FetchAnswer given = answer();
-    given.diverging_epoch = EpochEnd{LeaderEpoch(epoch), Offset(end)};
-    return step<Truncate>(given);
+    FetchResult response = make_response();
+    response.diverging_epoch = EpochEnd{LeaderEpoch(epoch), Offset(end)};
+    return step<Truncate>(response);
   }
 
   Offset start_{10};
@@ -46,7 +46,7 @@ TEST_F(FollowerReplicaTest, fetches_from_log_end_offset) {
 }
 
 TEST_F(FollowerReplicaTest, high_watermark_follows_leader_but_never_decreases) {
-  auto append = step<Append>(answer());
+  auto append = step<Append>(make_response());
   EXPECT_EQ(append.leader_log_start, Offset(12));
   EXPECT_EQ(append.high_watermark(log()), Offset(28));
   append.leader_high_watermark = Offset(40);
@@ -56,7 +56,7 @@ TEST_F(FollowerReplicaTest, high_watermark_follows_leader_but_never_decreases) {
 }
 
 TEST_F(FollowerReplicaTest, accepts_batch_containing_leader_log_start_offset) {
-  FetchAnswer records = answer();
+  FetchResult records = make_response();
   records.first_batch = Offset(27);
   records.log_start = Offset(30);
   EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "the leader has deleted all local offsets";
@@ -87,37 +87,37 @@ TEST_F(FollowerReplicaTest, truncation_removes_empty_leader_epoch) {
 }
 
 TEST_F(FollowerReplicaTest, lists_leader_offsets_on_offset_out_of_range) {
-  step<AskForOffsets>(answer(ErrorCode::offset_out_of_range));
+  step<ListLeaderOffsets>(make_response(ErrorCode::offset_out_of_range));
   const Step behind = follower_.on_leader_offsets(Offset(0), Offset(24), log(), 1000);
   ASSERT_TRUE(std::holds_alternative<Truncate>(behind));
   EXPECT_EQ(std::get<Truncate>(behind).to, Offset(24));
   EXPECT_EQ(std::get<Truncate>(behind).committed_lost, 1);
   const Step ahead = follower_.on_leader_offsets(Offset(31), Offset(50), log(), 1000);
   ASSERT_TRUE(std::holds_alternative<TruncateFully>(ahead));
-  EXPECT_EQ(std::get<TruncateFully>(ahead).at, Offset(31));
+  EXPECT_EQ(std::get<TruncateFully>(ahead).start_offset, Offset(31));
   EXPECT_TRUE(std::holds_alternative<BackOff>(follower_.on_leader_offsets(Offset(30), Offset(30), log(), 1000)));
 }
 
 TEST_F(FollowerReplicaTest, stops_when_the_leader_has_a_newer_epoch) {
-  step<AwaitMetadata>(answer(ErrorCode::fenced_leader_epoch));
+  step<AwaitMetadata>(make_response(ErrorCode::fenced_leader_epoch));
 }
 
 TEST_F(FollowerReplicaTest, ignores_responses_for_stale_fetch_position) {
-  FetchAnswer late = answer(ErrorCode::fenced_leader_epoch);
-  late.asked.leader_epoch = LeaderEpoch(7);
-  step<Ignore>(late);
-  late = answer();
+  FetchResult stale = make_response(ErrorCode::fenced_leader_epoch);
+  stale.position.leader_epoch = LeaderEpoch(7);
+  step<Ignore>(stale);
+  stale = make_response();
   end_ = Offset(28);
-  step<Ignore>(late);
+  step<Ignore>(stale);
 }
 
 TEST_F(FollowerReplicaTest, backs_off_exponentially) {
-  for (const int64_t pause_ms : {50, 100, 200, 400, 500, 500})
-    EXPECT_EQ(step<BackOff>(answer(ErrorCode::not_leader_or_follower)).until_ms, 1000 + pause_ms);
-  step<Append>(answer());
-  const auto pause = step<BackOff>(answer(ErrorCode::offset_moved_to_tiered_storage));
-  EXPECT_EQ(pause.until_ms, 1050);
-  EXPECT_EQ(pause.reason, ErrorCode::offset_moved_to_tiered_storage);
+  for (const int64_t backoff_ms : {50, 100, 200, 400, 500, 500})
+    EXPECT_EQ(step<BackOff>(make_response(ErrorCode::not_leader_or_follower)).until_ms, 1000 + backoff_ms);
+  step<Append>(make_response());
+  const auto backoff = step<BackOff>(make_response(ErrorCode::offset_moved_to_tiered_storage));
+  EXPECT_EQ(backoff.until_ms, 1050);
+  EXPECT_EQ(backoff.reason, ErrorCode::offset_moved_to_tiered_storage);
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace moldau::replication {
 
 // How long a lagging follower may go without fetching. A follower that can reach the controller but not this leader
 // would otherwise block all writes until replica.lag.time.max.ms. Matches Kafka's default broker.session.timeout.ms.
-static constexpr int64_t max_silence_ms = 9000;
+static constexpr int64_t max_fetch_gap_ms = 9000;
 
 using protocol::ErrorCode;
 
@@ -30,19 +30,19 @@ static bool is_eligible(const Follower& follower, const Brokers& brokers) {
 
 LeaderReplica::LeaderReplica(LeaderOptions options, const PartitionState& state, Offset log_end, int64_t now_ms)
     : options_(options), leader_epoch_(state.leader_epoch), epoch_start_(log_end), log_end_(log_end) {
-  take(state, now_ms);
+  apply_state(state, now_ms);
 }
 
 void LeaderReplica::update(const PartitionState& state, int64_t now_ms) {
   if (state.partition_epoch < partition_epoch_ && !MOLDAU_MUTANT("older-partition-state-taken")) return;
   MOLDAU_ASSERT_MSG(state.leader_epoch == leader_epoch_, "a new leader epoch needs a new LeaderReplica");
   // Any change that the controller made after the proposal was sent either is that proposal or invalidates it.
-  const bool is_decided = state.partition_epoch > partition_epoch_;
-  if (is_decided || MOLDAU_MUTANT("known-partition-epoch-ends-proposal")) end_proposal();
-  take(state, now_ms);
+  const bool is_resolved = state.partition_epoch > partition_epoch_;
+  if (is_resolved || MOLDAU_MUTANT("known-partition-epoch-ends-proposal")) end_proposal();
+  apply_state(state, now_ms);
 }
 
-void LeaderReplica::take(const PartitionState& state, int64_t now_ms) {
+void LeaderReplica::apply_state(const PartitionState& state, int64_t now_ms) {
   std::vector<Follower> followers;
   replication_factor_ = 0;
   for (const int32_t broker : state.replicas) {
@@ -77,7 +77,7 @@ void LeaderReplica::end_proposal() {
   for (Follower& follower : followers_) follower.is_proposed = false;
 }
 
-void LeaderReplica::appended(Offset log_end, int64_t now_ms) {
+void LeaderReplica::on_append(Offset log_end, int64_t now_ms) {
   // A follower starts lagging only when a record that it lacks is appended. An idle partition may not have been fetched
   // for hours, because incremental fetch sessions omit unchanged partitions (KIP-227).
   for (Follower& follower : followers_)
@@ -85,7 +85,7 @@ void LeaderReplica::appended(Offset log_end, int64_t now_ms) {
   log_end_ = log_end;
 }
 
-ErrorCode LeaderReplica::fetched(const FollowerFetch& fetch, int64_t now_ms, const Brokers& brokers) {
+ErrorCode LeaderReplica::on_fetch(const FollowerFetch& fetch, int64_t now_ms, const Brokers& brokers) {
   const auto follower = std::ranges::find(followers_, fetch.broker, &Follower::broker);
   if (follower == followers_.end()) return ErrorCode::unknown_leader_epoch;
   if (fetch.broker_epoch != -1) {
@@ -108,7 +108,7 @@ ErrorCode LeaderReplica::fetched(const FollowerFetch& fetch, int64_t now_ms, con
   follower->log_end = fetch.offset;
   follower->log_start = fetch.log_start;
   follower->leader_end = log_end_;
-  follower->followed_time_ms = std::exchange(follower->fetch_time_ms, now_ms);
+  follower->confirmed_time_ms = std::exchange(follower->fetch_time_ms, now_ms);
   return ErrorCode::none;
 }
 
@@ -119,14 +119,14 @@ bool LeaderReplica::is_regression(const FollowerFetch& fetch) const {
 }
 
 bool LeaderReplica::is_isr_at_log_end() const {
-  return std::ranges::all_of(followers_,
-                             [this](const Follower& one) { return !one.is_in_isr || one.log_end >= log_end_; });
+  return std::ranges::all_of(
+      followers_, [this](const Follower& follower) { return !follower.is_in_isr || follower.log_end >= log_end_; });
 }
 
 bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const {
   if (follower.log_end >= log_end_) return true;
-  const int64_t heard_ms = std::max(follower.caught_up_time_ms, follower.fetch_time_ms);
-  return now_ms - follower.caught_up_time_ms <= options_.max_lag_ms && now_ms - heard_ms <= max_silence_ms;
+  const int64_t last_active_ms = std::max(follower.caught_up_time_ms, follower.fetch_time_ms);
+  return now_ms - follower.caught_up_time_ms <= options_.max_lag_ms && now_ms - last_active_ms <= max_fetch_gap_ms;
 }
 
 // --- high watermark ---
@@ -139,7 +139,7 @@ bool LeaderReplica::is_under_min_isr(int32_t min_insync_replicas) const {
 // The controller may or may not have accepted the in-flight proposal, so committed records must be on the union of both
 // ISRs (the maximal ISR, KIP-497). Followers that are about to join also count; otherwise they might never catch up
 // with the high watermark.
-bool LeaderReplica::counts(const Follower& follower, int64_t now_ms, const Brokers& brokers) const {
+bool LeaderReplica::counts_for_high_watermark(const Follower& follower, int64_t now_ms, const Brokers& brokers) const {
   if (follower.is_in_isr) {
     const bool is_leaving = in_flight_ != InFlight::none && !follower.is_proposed;
     return !is_leaving || !MOLDAU_MUTANT("isr-shrink-counts-before-confirmed");
@@ -148,21 +148,21 @@ bool LeaderReplica::counts(const Follower& follower, int64_t now_ms, const Broke
   return is_caught_up(follower, now_ms) && is_eligible(follower, brokers);
 }
 
-std::optional<Offset> LeaderReplica::high_watermark(Offset own_end, int32_t min_insync_replicas, int64_t now_ms,
+std::optional<Offset> LeaderReplica::high_watermark(Offset leader_end, int32_t min_insync_replicas, int64_t now_ms,
                                                     const Brokers& brokers) const {
   // KIP-966: followers removed from an ISR below min.insync.replicas remain electable through the ELR, so no more
   // records may be committed without them.
   if (is_under_min_isr(min_insync_replicas) && !MOLDAU_MUTANT("low-isr-moves-high-watermark")) return std::nullopt;
-  Offset lowest = own_end;
+  Offset lowest = leader_end;
   if (MOLDAU_MUTANT("committed-by-the-leader-alone")) return lowest;
   for (const Follower& follower : followers_)
-    if (follower.log_end < lowest && counts(follower, now_ms, brokers)) lowest = follower.log_end;
+    if (follower.log_end < lowest && counts_for_high_watermark(follower, now_ms, brokers)) lowest = follower.log_end;
   if (lowest == no_offset) return std::nullopt;
   return lowest;
 }
 
-Offset LeaderReplica::low_watermark(Offset own_log_start, const Brokers& brokers) const {
-  Offset lowest = own_log_start;
+Offset LeaderReplica::low_watermark(Offset leader_log_start, const Brokers& brokers) const {
+  Offset lowest = leader_log_start;
   for (const Follower& follower : followers_) {
     if (follower.log_start >= lowest) continue;
     const auto registration = brokers.find(follower.broker);
@@ -190,21 +190,23 @@ bool LeaderReplica::may_join(const Follower& follower, Offset high_watermark, in
 }
 
 std::optional<IsrProposal> LeaderReplica::propose(Offset high_watermark, int64_t now_ms, const Brokers& brokers) {
-  if (in_flight_ == InFlight::to_repeat) {
+  if (in_flight_ == InFlight::needs_retry) {
     in_flight_ = InFlight::sent;
     return proposal_;
   }
   if (in_flight_ != InFlight::none) return std::nullopt;
 
-  const auto belongs = [&](const Follower& follower) {
+  const auto belongs_in_isr = [&](const Follower& follower) {
     return follower.is_in_isr ? is_caught_up(follower, now_ms) : may_join(follower, high_watermark, now_ms, brokers);
   };
-  const auto changes = [&](const Follower& follower) { return belongs(follower) != follower.is_in_isr; };
-  if (!is_recovering_ && std::ranges::none_of(followers_, changes)) return std::nullopt;
+  const auto membership_changes = [&](const Follower& follower) {
+    return belongs_in_isr(follower) != follower.is_in_isr;
+  };
+  if (!is_recovering_ && std::ranges::none_of(followers_, membership_changes)) return std::nullopt;
 
   proposal_ = {.leader_epoch = leader_epoch_, .partition_epoch = partition_epoch_, .isr = {{options_.broker, -1}}};
   for (Follower& follower : followers_) {
-    follower.is_proposed = belongs(follower);
+    follower.is_proposed = belongs_in_isr(follower);
     if (follower.is_proposed) proposal_.isr.push_back({follower.broker, follower.broker_epoch});
     if (follower.is_proposed && !follower.is_in_isr) ++proposal_.joining;
     if (follower.is_in_isr && !follower.is_proposed) ++proposal_.leaving;
@@ -213,19 +215,19 @@ std::optional<IsrProposal> LeaderReplica::propose(Offset high_watermark, int64_t
   return proposal_;
 }
 
-ProposalOutcome LeaderReplica::answered(const IsrProposal& proposal, const IsrAnswer& answer) {
+ProposalOutcome LeaderReplica::on_proposal_result(const IsrProposal& proposal, const IsrProposalResult& response) {
   // Every partition change bumps the partition epoch, so the epoch identifies the proposal.
   if (in_flight_ != InFlight::sent || proposal.partition_epoch != proposal_.partition_epoch)
     return ProposalOutcome::outdated;
 
-  switch (answer.error) {
+  switch (response.error) {
     case ErrorCode::none:
       break;
     // The only errors that prove that the proposal was not applied and never will be.
     case ErrorCode::ineligible_replica:
     case ErrorCode::operation_not_attempted:
       end_proposal();
-      return ProposalOutcome::refused;
+      return ProposalOutcome::rejected;
     case ErrorCode::fenced_leader_epoch:
     case ErrorCode::invalid_update_version:
     case ErrorCode::invalid_request:
@@ -235,18 +237,18 @@ ProposalOutcome LeaderReplica::answered(const IsrProposal& proposal, const IsrAn
       in_flight_ = InFlight::awaits_metadata;
       return ProposalOutcome::awaits_metadata;
     default:
-      in_flight_ = InFlight::to_repeat;
+      in_flight_ = InFlight::needs_retry;
       if (MOLDAU_MUTANT("proposal-dropped-after-timeout")) end_proposal();
-      return ProposalOutcome::to_repeat;
+      return ProposalOutcome::needs_retry;
   }
-  if (answer.leader_epoch != leader_epoch_) {
+  if (response.leader_epoch != leader_epoch_) {
     in_flight_ = InFlight::awaits_metadata;
     return ProposalOutcome::awaits_metadata;
   }
   end_proposal();
-  partition_epoch_ = answer.partition_epoch;
-  is_recovering_ = answer.is_recovering;
-  set_isr(answer.isr);
+  partition_epoch_ = response.partition_epoch;
+  is_recovering_ = response.is_recovering;
+  set_isr(response.isr);
   return ProposalOutcome::accepted;
 }
 

@@ -65,7 +65,7 @@ struct Follower {
   int64_t fetch_time_ms = never;
   // The last time the follower is known to have recognized this leader: a fetch proves that it received the previous
   // response. The fetch's own arrival time proves nothing, since it may have been queued while this process was paused.
-  int64_t followed_time_ms = never;
+  int64_t confirmed_time_ms = never;
   int64_t caught_up_time_ms = never;  // when it was last caught up to the leader's log end offset
 };
 
@@ -86,7 +86,7 @@ struct IsrProposal {
 };
 
 // The controller's response to a proposal. If no response arrived, `error` is request_timed_out.
-struct IsrAnswer {
+struct IsrProposalResult {
   protocol::ErrorCode error = protocol::ErrorCode::none;  // the partition-level or top-level error
   // The resulting state, on success. The span need only be valid during the call.
   LeaderEpoch leader_epoch;
@@ -97,9 +97,9 @@ struct IsrAnswer {
 
 enum class ProposalOutcome : uint8_t {
   accepted,         // the ISR changed
-  refused,          // the ISR is unchanged
+  rejected,         // the ISR is unchanged
   awaits_metadata,  // the partition changed concurrently; wait for update()
-  to_repeat,        // the outcome is unknown; propose() returns it again
+  needs_retry,      // the outcome is unknown; propose() returns it again
   outdated,         // newer metadata has already resolved this proposal
 };
 
@@ -119,19 +119,19 @@ class LeaderReplica {
   // pending proposal: it is the record of a change already reported through on_proposal_result().
   void update(const PartitionState& state, int64_t now_ms);
   // Records the new log end offset after an append.
-  void appended(Offset log_end, int64_t now_ms);
+  void on_append(Offset log_end, int64_t now_ms);
   // Records a follower fetch whose offset and epoch match this log. If an error is returned, fail the fetch with it:
   // unknown_leader_epoch if the broker is not a known replica, or not_leader_or_follower if its broker epoch is stale.
-  [[nodiscard]] protocol::ErrorCode fetched(const FollowerFetch& fetch, int64_t now_ms, const Brokers& brokers);
+  [[nodiscard]] protocol::ErrorCode on_fetch(const FollowerFetch& fetch, int64_t now_ms, const Brokers& brokers);
   // Reports the controller's response to `proposal`, or a timeout. Call exactly once for each result of propose().
-  ProposalOutcome answered(const IsrProposal& proposal, const IsrAnswer& answer);
+  ProposalOutcome on_proposal_result(const IsrProposal& proposal, const IsrProposalResult& response);
 
   // --- decisions ---
   //
   // The minimum log end offset of the replicas that count toward the high watermark. `leader_end` is the leader's log
   // end offset or flushed offset. The result may be lower than before, but the caller must never lower the high
   // watermark. Returns null if the high watermark must not advance.
-  [[nodiscard]] std::optional<Offset> high_watermark(Offset own_end, int32_t min_insync_replicas, int64_t now_ms,
+  [[nodiscard]] std::optional<Offset> high_watermark(Offset leader_end, int32_t min_insync_replicas, int64_t now_ms,
                                                      const Brokers& brokers) const;
   // The proposal to send to the controller now, if any; at most one is in flight. A broker's proposals must reach the
   // controller in order. After an error, the same proposal may be returned again immediately, so rate-limit the
@@ -139,7 +139,7 @@ class LeaderReplica {
   [[nodiscard]] std::optional<IsrProposal> propose(Offset high_watermark, int64_t now_ms, const Brokers& brokers);
   // The minimum log start offset of all live replicas, which DeleteRecords waits for (KIP-107). Returns no_offset if
   // one of them has not fetched yet.
-  [[nodiscard]] Offset low_watermark(Offset own_log_start, const Brokers& brokers) const;
+  [[nodiscard]] Offset low_watermark(Offset leader_log_start, const Brokers& brokers) const;
 
   // --- state ---
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
@@ -163,15 +163,15 @@ class LeaderReplica {
   [[nodiscard]] bool is_under_replicated() const { return isr_size_ < replication_factor_; }
 
  private:
-  enum class InFlight : uint8_t { none, sent, to_repeat, awaits_metadata };
+  enum class InFlight : uint8_t { none, sent, needs_retry, awaits_metadata };
 
-  void take(const PartitionState& state, int64_t now_ms);
+  void apply_state(const PartitionState& state, int64_t now_ms);
   void set_isr(std::span<const int32_t> isr);
   void end_proposal();
   [[nodiscard]] bool is_caught_up(const Follower& follower, int64_t now_ms) const;
   [[nodiscard]] bool may_join(const Follower& follower, Offset high_watermark, int64_t now_ms,
                               const Brokers& brokers) const;
-  [[nodiscard]] bool counts(const Follower& follower, int64_t now_ms, const Brokers& brokers) const;
+  [[nodiscard]] bool counts_for_high_watermark(const Follower& follower, int64_t now_ms, const Brokers& brokers) const;
 
   LeaderOptions options_;
   LeaderEpoch leader_epoch_;

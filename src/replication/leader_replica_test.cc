@@ -22,7 +22,7 @@ class LeaderReplicaTest : public testing::Test {
     for (const int32_t broker : {1, 2, 3, 4}) brokers_[broker] = {.epoch = 70, .is_fenced = false};
   }
 
-  LeaderReplica lead(const Ids& replicas, const Ids& isr, bool is_recovering = false) {
+  LeaderReplica make_leader(const Ids& replicas, const Ids& isr, bool is_recovering = false) {
     return {{.broker = 1, .max_lag_ms = max_lag_ms}, state(replicas, isr, 20, is_recovering), Offset(10), now_ms_};
   }
   static PartitionState state(const Ids& replicas, const Ids& isr, int32_t partition_epoch,
@@ -33,16 +33,18 @@ class LeaderReplicaTest : public testing::Test {
             .isr = isr,
             .is_recovering = is_recovering};
   }
-  static IsrAnswer accepted(const Ids& isr, int32_t partition_epoch) {
+  static IsrProposalResult accepted(const Ids& isr, int32_t partition_epoch) {
     return {.leader_epoch = LeaderEpoch(5), .partition_epoch = partition_epoch, .isr = isr};
   }
 
   void fetch(LeaderReplica& leader, int32_t broker, int64_t offset, int64_t broker_epoch = 70) {
-    EXPECT_EQ(leader.fetched({broker, broker_epoch, Offset(offset), Offset(0)}, now_ms_, brokers_), ErrorCode::none);
+    EXPECT_EQ(leader.on_fetch({broker, broker_epoch, Offset(offset), Offset(0)}, now_ms_, brokers_), ErrorCode::none);
   }
   // Returns -1 if the high watermark cannot advance.
-  int64_t high_watermark(const LeaderReplica& leader, int64_t own_end, int32_t min_insync_replicas = 1) {
-    return leader.high_watermark(Offset(own_end), min_insync_replicas, now_ms_, brokers_).value_or(no_offset).value();
+  int64_t high_watermark(const LeaderReplica& leader, int64_t leader_end, int32_t min_insync_replicas = 1) {
+    return leader.high_watermark(Offset(leader_end), min_insync_replicas, now_ms_, brokers_)
+        .value_or(no_offset)
+        .value();
   }
   std::optional<IsrProposal> propose(LeaderReplica& leader, int64_t high_watermark) {
     return leader.propose(Offset(high_watermark), now_ms_, brokers_);
@@ -60,15 +62,15 @@ class LeaderReplicaTest : public testing::Test {
 };
 
 TEST_F(LeaderReplicaTest, sole_replica_commits_up_to_given_end_offset) {
-  auto leader = lead({1}, {1});
-  leader.appended(Offset(15), now_ms_);
+  auto leader = make_leader({1}, {1});
+  leader.on_append(Offset(15), now_ms_);
   EXPECT_EQ(high_watermark(leader, 12, 2), 12);
   EXPECT_EQ(propose(leader, 12), std::nullopt);
 }
 
 TEST_F(LeaderReplicaTest, high_watermark_is_minimum_isr_log_end_offset) {
-  auto leader = lead({1, 2, 3}, {1, 2, 3});
-  leader.appended(Offset(20), now_ms_);
+  auto leader = make_leader({1, 2, 3}, {1, 2, 3});
+  leader.on_append(Offset(20), now_ms_);
   fetch(leader, 2, 18);
   EXPECT_EQ(high_watermark(leader, 20), -1) << "3 has not fetched in this epoch";
   fetch(leader, 3, 15);
@@ -77,22 +79,22 @@ TEST_F(LeaderReplicaTest, high_watermark_is_minimum_isr_log_end_offset) {
 }
 
 TEST_F(LeaderReplicaTest, high_watermark_does_not_advance_under_min_isr) {
-  auto leader = lead({1, 2, 3}, {1, 2});
+  auto leader = make_leader({1, 2, 3}, {1, 2});
   fetch(leader, 2, 10);
   EXPECT_EQ(high_watermark(leader, 10, 2), 10);
   EXPECT_EQ(high_watermark(leader, 10, 3), -1);
   EXPECT_TRUE(leader.is_under_min_isr(3));
-  auto smaller = lead({1, 2}, {1, 2});
+  auto smaller = make_leader({1, 2}, {1, 2});
   EXPECT_FALSE(smaller.is_under_min_isr(3)) << "there are only two replicas";
 }
 
 TEST_F(LeaderReplicaTest, shrinks_isr_after_max_lag) {
-  auto leader = lead({1, 2, 3}, {1, 2, 3});
+  auto leader = make_leader({1, 2, 3}, {1, 2, 3});
   fetch(leader, 2, 10);
   fetch(leader, 3, 10);
   now_ms_ += 10 * max_lag_ms;
   EXPECT_EQ(propose(leader, 10), std::nullopt) << "both followers are caught up";
-  leader.appended(Offset(12), now_ms_);
+  leader.on_append(Offset(12), now_ms_);
   EXPECT_EQ(propose(leader, 10), std::nullopt) << "lag is measured from the first missing record";
   now_ms_ += max_lag_ms;
   fetch(leader, 2, 12);
@@ -105,20 +107,20 @@ TEST_F(LeaderReplicaTest, shrinks_isr_after_max_lag) {
   EXPECT_EQ(proposal->partition_epoch, 20);
 
   EXPECT_EQ(high_watermark(leader, 12), 10) << "3 counts until the controller has removed it";
-  EXPECT_EQ(leader.answered(*proposal, accepted({1, 2}, 21)), ProposalOutcome::accepted);
+  EXPECT_EQ(leader.on_proposal_result(*proposal, accepted({1, 2}, 21)), ProposalOutcome::accepted);
   EXPECT_EQ(high_watermark(leader, 12), 12);
   EXPECT_THAT(leader.isr(), ElementsAre(1, 2));
   EXPECT_TRUE(leader.is_under_replicated());
 }
 
 TEST_F(LeaderReplicaTest, shrinks_isr_early_if_lagging_follower_stops_fetching) {
-  constexpr int64_t max_silence_ms = 9000;
+  constexpr int64_t max_fetch_gap_ms = 9000;
   LeaderReplica leader({.broker = 1}, state({1, 2, 3}, {1, 2, 3}, 20), Offset(10), now_ms_);
   fetch(leader, 2, 10);
   fetch(leader, 3, 10);
-  now_ms_ += 10 * max_silence_ms;
-  leader.appended(Offset(12), now_ms_);
-  now_ms_ += max_silence_ms;
+  now_ms_ += 10 * max_fetch_gap_ms;
+  leader.on_append(Offset(12), now_ms_);
+  now_ms_ += max_fetch_gap_ms;
   EXPECT_EQ(propose(leader, 10), std::nullopt);
   fetch(leader, 2, 11);
   ++now_ms_;
@@ -128,9 +130,9 @@ TEST_F(LeaderReplicaTest, shrinks_isr_early_if_lagging_follower_stops_fetching) 
 }
 
 TEST_F(LeaderReplicaTest, keeps_a_member_that_is_always_one_fetch_behind) {
-  auto leader = lead({1, 2}, {1, 2});
+  auto leader = make_leader({1, 2}, {1, 2});
   for (int64_t end = 11; end < 30; ++end) {
-    leader.appended(Offset(end), now_ms_);
+    leader.on_append(Offset(end), now_ms_);
     fetch(leader, 2, end - 1);
     now_ms_ += max_lag_ms / 2;
     EXPECT_EQ(propose(leader, 10), std::nullopt);
@@ -138,11 +140,11 @@ TEST_F(LeaderReplicaTest, keeps_a_member_that_is_always_one_fetch_behind) {
 }
 
 TEST_F(LeaderReplicaTest, expands_isr_once_follower_reaches_high_watermark_and_epoch_start) {
-  auto leader = lead({1, 2}, {1, 2});
+  auto leader = make_leader({1, 2}, {1, 2});
   fetch(leader, 2, 9);
   leader.update(state({1, 2}, {1}, 21), now_ms_);
   EXPECT_EQ(propose(leader, 5), std::nullopt) << "the true high watermark may be 10, although this leader's is 5";
-  leader.appended(Offset(12), now_ms_);
+  leader.on_append(Offset(12), now_ms_);
   fetch(leader, 2, 10);
   EXPECT_EQ(propose(leader, 11), std::nullopt);
   fetch(leader, 2, 12);
@@ -154,12 +156,13 @@ TEST_F(LeaderReplicaTest, expands_isr_once_follower_reaches_high_watermark_and_e
 }
 
 TEST_F(LeaderReplicaTest, expands_isr_only_with_eligible_brokers) {
-  auto leader = lead({1, 2}, {1});
+  auto leader = make_leader({1, 2}, {1});
   fetch(leader, 2, 10);
-  for (const BrokerRegistration& wrong : {BrokerRegistration{.epoch = 70, .is_fenced = true},
-                                          BrokerRegistration{.epoch = 70, .is_fenced = false, .is_shutting_down = true},
-                                          BrokerRegistration{.epoch = 71, .is_fenced = false}}) {
-    brokers_[2] = wrong;
+  for (const BrokerRegistration& ineligible :
+       {BrokerRegistration{.epoch = 70, .is_fenced = true},
+        BrokerRegistration{.epoch = 70, .is_fenced = false, .is_shutting_down = true},
+        BrokerRegistration{.epoch = 71, .is_fenced = false}}) {
+    brokers_[2] = ineligible;
     EXPECT_EQ(propose(leader, 10), std::nullopt);
   }
   brokers_[2] = {.epoch = 70, .is_fenced = false};
@@ -167,13 +170,13 @@ TEST_F(LeaderReplicaTest, expands_isr_only_with_eligible_brokers) {
 }
 
 TEST_F(LeaderReplicaTest, restarted_follower_does_not_inherit_previous_progress) {
-  auto leader = lead({1, 2, 3}, {1, 3});
+  auto leader = make_leader({1, 2, 3}, {1, 3});
   fetch(leader, 2, 10);
   fetch(leader, 3, 10);
   brokers_[2].epoch = 80;
   EXPECT_EQ(propose(leader, 10), std::nullopt);
-  EXPECT_EQ(leader.fetched({2, 70, Offset(10), Offset(0)}, now_ms_, brokers_), ErrorCode::not_leader_or_follower);
-  leader.appended(Offset(12), now_ms_);
+  EXPECT_EQ(leader.on_fetch({2, 70, Offset(10), Offset(0)}, now_ms_, brokers_), ErrorCode::not_leader_or_follower);
+  leader.on_append(Offset(12), now_ms_);
   fetch(leader, 3, 12);
   fetch(leader, 2, 4, 80);
   EXPECT_EQ(high_watermark(leader, 12), 12) << "the high watermark does not wait for it to catch up again";
@@ -182,20 +185,20 @@ TEST_F(LeaderReplicaTest, restarted_follower_does_not_inherit_previous_progress)
 }
 
 TEST_F(LeaderReplicaTest, rejects_fetch_from_non_replica) {
-  auto leader = lead({1, 2}, {1});
-  EXPECT_EQ(leader.fetched({4, 70, Offset(10), Offset(0)}, now_ms_, brokers_), ErrorCode::unknown_leader_epoch);
+  auto leader = make_leader({1, 2}, {1});
+  EXPECT_EQ(leader.on_fetch({4, 70, Offset(10), Offset(0)}, now_ms_, brokers_), ErrorCode::unknown_leader_epoch);
 }
 
 TEST_F(LeaderReplicaTest, omits_broker_epoch_for_members_that_have_not_fetched) {
-  auto leader = lead({1, 2, 3}, {1, 2});
+  auto leader = make_leader({1, 2, 3}, {1, 2});
   fetch(leader, 3, 10);
   EXPECT_THAT(propose(leader, 10)->isr, ElementsAre(Member{1, -1}, Member{2, -1}, Member{3, 70}));
 }
 
 TEST_F(LeaderReplicaTest, waits_for_followers_that_are_about_to_join) {
-  auto leader = lead({1, 2}, {1});
+  auto leader = make_leader({1, 2}, {1});
   fetch(leader, 2, 10);
-  leader.appended(Offset(12), now_ms_);
+  leader.on_append(Offset(12), now_ms_);
   EXPECT_EQ(high_watermark(leader, 12), 10);
   brokers_[2].is_fenced = true;
   EXPECT_EQ(high_watermark(leader, 12), 12);
@@ -207,33 +210,33 @@ TEST_F(LeaderReplicaTest, waits_for_followers_that_are_about_to_join) {
 // The leader has proposed adding broker 2, which then stops fetching.
 class ProposalTest : public LeaderReplicaTest {
  protected:
-  ProposalTest() : leader_(lead({1, 2}, {1})) { start(); }
+  ProposalTest() : leader_(make_leader({1, 2}, {1})) { start(); }
 
   void start() {
-    leader_ = lead({1, 2}, {1});
+    leader_ = make_leader({1, 2}, {1});
     fetch(leader_, 2, 10);
     proposal_ = propose(leader_, 10).value();
-    leader_.appended(Offset(12), now_ms_);
+    leader_.on_append(Offset(12), now_ms_);
     now_ms_ += max_lag_ms + 1;
   }
-  ProposalOutcome answer(ErrorCode error) { return leader_.answered(proposal_, {.error = error}); }
-  bool counts_2() { return high_watermark(leader_, 12) == 10; }
+  ProposalOutcome respond(ErrorCode error) { return leader_.on_proposal_result(proposal_, {.error = error}); }
+  bool waits_for_broker_2() { return high_watermark(leader_, 12) == 10; }
 
   LeaderReplica leader_;
   IsrProposal proposal_;
 };
 
 TEST_F(ProposalTest, proposed_members_count_until_rejection) {
-  EXPECT_TRUE(counts_2());
-  EXPECT_EQ(answer(ErrorCode::ineligible_replica), ProposalOutcome::refused);
-  EXPECT_FALSE(counts_2());
+  EXPECT_TRUE(waits_for_broker_2());
+  EXPECT_EQ(respond(ErrorCode::ineligible_replica), ProposalOutcome::rejected);
+  EXPECT_FALSE(waits_for_broker_2());
 }
 
 TEST_F(ProposalTest, is_retried_while_outcome_is_unknown) {
   for (const ErrorCode error : {ErrorCode::request_timed_out, ErrorCode::not_controller, ErrorCode::stale_broker_epoch,
                                 ErrorCode::unknown_server_error}) {
-    EXPECT_EQ(answer(error), ProposalOutcome::to_repeat);
-    EXPECT_TRUE(counts_2());
+    EXPECT_EQ(respond(error), ProposalOutcome::needs_retry);
+    EXPECT_TRUE(waits_for_broker_2());
     EXPECT_EQ(propose(leader_, 10), proposal_);
   }
 }
@@ -243,34 +246,34 @@ TEST_F(ProposalTest, waits_for_metadata_if_the_partition_has_changed) {
        {ErrorCode::fenced_leader_epoch, ErrorCode::invalid_update_version, ErrorCode::invalid_request,
         ErrorCode::new_leader_elected, ErrorCode::unknown_topic_id}) {
     start();
-    EXPECT_EQ(answer(error), ProposalOutcome::awaits_metadata);
+    EXPECT_EQ(respond(error), ProposalOutcome::awaits_metadata);
     EXPECT_EQ(propose(leader_, 10), std::nullopt);
-    EXPECT_TRUE(counts_2());
+    EXPECT_TRUE(waits_for_broker_2());
     leader_.update(state({1, 2}, {1}, 21), now_ms_);
-    EXPECT_FALSE(counts_2());
+    EXPECT_FALSE(waits_for_broker_2());
   }
 }
 
 TEST_F(ProposalTest, is_resolved_by_next_partition_epoch) {
   leader_.update(state({1, 2}, {1}, 19), now_ms_);
   leader_.update(state({1, 2}, {1}, 20), now_ms_);
-  EXPECT_TRUE(counts_2()) << "the record of an earlier change does not resolve it";
+  EXPECT_TRUE(waits_for_broker_2()) << "the record of an earlier change does not resolve it";
   leader_.update(state({1, 2}, {1}, 21), now_ms_);
-  EXPECT_FALSE(counts_2());
-  EXPECT_EQ(leader_.answered(proposal_, accepted({1, 2}, 21)), ProposalOutcome::outdated);
+  EXPECT_FALSE(waits_for_broker_2());
+  EXPECT_EQ(leader_.on_proposal_result(proposal_, accepted({1, 2}, 21)), ProposalOutcome::outdated);
 }
 
 TEST_F(LeaderReplicaTest, first_proposal_completes_leader_recovery) {
-  auto leader = lead({1, 2}, {1}, true);
+  auto leader = make_leader({1, 2}, {1}, true);
   const auto proposal = propose(leader, 10);
   ASSERT_TRUE(proposal);
   EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}));
-  EXPECT_EQ(leader.answered(*proposal, accepted({1}, 21)), ProposalOutcome::accepted);
+  EXPECT_EQ(leader.on_proposal_result(*proposal, accepted({1}, 21)), ProposalOutcome::accepted);
   EXPECT_EQ(propose(leader, 10), std::nullopt);
 }
 
 TEST_F(LeaderReplicaTest, keeps_follower_state_across_reassignment) {
-  auto leader = lead({1, 2}, {1, 2});
+  auto leader = make_leader({1, 2}, {1, 2});
   fetch(leader, 2, 10);
   const Ids replicas{1, 2, 3};
   const Ids adding{3};
@@ -282,8 +285,8 @@ TEST_F(LeaderReplicaTest, keeps_follower_state_across_reassignment) {
 }
 
 TEST_F(LeaderReplicaTest, finds_the_low_watermark_among_live_replicas) {
-  auto leader = lead({1, 2, 3}, {1, 2, 3});
-  EXPECT_EQ(leader.fetched({2, 70, Offset(10), Offset(4)}, now_ms_, brokers_), ErrorCode::none);
+  auto leader = make_leader({1, 2, 3}, {1, 2, 3});
+  EXPECT_EQ(leader.on_fetch({2, 70, Offset(10), Offset(4)}, now_ms_, brokers_), ErrorCode::none);
   EXPECT_EQ(leader.low_watermark(Offset(6), brokers_), no_offset);
   brokers_[3].is_fenced = true;
   EXPECT_EQ(leader.low_watermark(Offset(6), brokers_), Offset(4));
@@ -293,7 +296,7 @@ TEST_F(LeaderReplicaTest, withdrawn_replica_does_not_join_isr_even_if_caught_up)
   const Ids replicas{1, 2}, isr{1}, lost{2};
   PartitionState withdrawn = state(replicas, isr, 21);
   withdrawn.lost_replicas = lost;
-  LeaderReplica leader = lead(replicas, isr);
+  LeaderReplica leader = make_leader(replicas, isr);
   leader.update(withdrawn, now_ms_);
   fetch(leader, 2, 10);
   EXPECT_FALSE(leader.propose(Offset(10), now_ms_, brokers_));

@@ -25,15 +25,15 @@ struct Broker : Brokers {
   int32_t id = 0;
   ReplicaLog log;
 
-  bool is_cut_off = false;
+  bool is_isolated = false;
   bool is_running = false;
   int64_t epoch = -1;
   size_t registered_at = 0;  // this and the next field are metadata versions
-  size_t known = 0;
+  size_t applied_version = 0;
   Metadata metadata;
   LeaderEpoch leader_epoch = no_leader_epoch;
-  std::optional<LeaderReplica> leading;
-  std::optional<FollowerReplica> following;
+  std::optional<LeaderReplica> leader_state;
+  std::optional<FollowerReplica> follower_state;
   uint64_t fetch = 0;  // ID of the in-flight fetch; 0 if none
   int64_t fetch_after_ms = 0;
   bool is_awaiting_metadata = false;
@@ -51,7 +51,7 @@ struct FetchRequest {
 struct FetchResponse {
   uint64_t id = 0;
   int32_t to = 0;
-  FetchAnswer answer;
+  FetchResult data;
   std::vector<Record> records;
 };
 struct IsrRequest {
@@ -71,21 +71,21 @@ struct IsrResponse {
 struct Coverage {
   int64_t committed = 0;
   int64_t truncations = 0;
-  int64_t new_beginnings = 0;
+  int64_t full_truncations = 0;
   int64_t leaders = 0;
   int64_t isr_changes = 0;
 };
 
 class PartitionForTest {
  public:
-  PartitionForTest(uint64_t seed, Coverage& coverage, bool is_telling);
+  PartitionForTest(uint64_t seed, Coverage& coverage, bool is_tracing);
 
   // Returns the first failure, or an empty string.
   std::string run();
-  [[nodiscard]] const std::string& story() const { return story_; }
+  [[nodiscard]] const std::string& trace() const { return trace_; }
 
  private:
-  int pick(int below) { return static_cast<int>(random_() % static_cast<uint64_t>(below)); }
+  int pick(int bound) { return static_cast<int>(random_() % static_cast<uint64_t>(bound)); }
   Broker& any_broker() { return brokers_[static_cast<size_t>(pick(static_cast<int>(brokers_.size())))]; }
   Broker& broker(int32_t id) { return brokers_[static_cast<size_t>(id)]; }
   template <class Message>
@@ -101,15 +101,15 @@ class PartitionForTest {
     if (const auto message = take_any(messages)) receive(*message);
   }
   template <class... Arguments>
-  void tell(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
-    if (!is_telling_) return;
-    story_ += fmt::format("{:5} ", now_ms_);
-    story_ += fmt::format(text, std::forward<Arguments>(arguments)...) + "\n";
+  void log_event(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
+    if (!is_tracing_) return;
+    trace_ += fmt::format("{:5} ", now_ms_);
+    trace_ += fmt::format(text, std::forward<Arguments>(arguments)...) + "\n";
   }
-  void check(bool is_right, const char* what, const Broker& broker, Offset offset);
+  void check(bool condition, const char* message, const Broker& broker, Offset offset);
 
   void step();
-  void disturb(Broker& broker);
+  void inject_fault(Broker& broker);
 
   // --- broker lifecycle ---
   void start(Broker& broker);
@@ -117,11 +117,11 @@ class PartitionForTest {
   // committed records, since nothing else protects them.
   void stop(Broker& broker, bool is_crash);
   void heartbeat(Broker& broker);
-  void learn(Broker& broker, bool is_all);
+  void apply_metadata(Broker& broker, bool catch_up);
   PartitionState partition_state(const Metadata& metadata);
 
   // --- leader log ---
-  void lead(Broker& broker);
+  void become_leader(Broker& broker);
   void produce(Broker& broker);
   void flush(Broker& broker);
   void delete_records(Broker& broker);
@@ -145,26 +145,26 @@ class PartitionForTest {
   // Handles a fetch the way a Kafka partition leader does.
   protocol::ErrorCode read(Broker& leader, const FetchRequest& request, FetchResponse& response);
   void receive(const FetchResponse& response);
-  void take(Broker& broker, const Step& step, const std::vector<Record>& records);
-  void take(Broker& broker, const Append& step, const std::vector<Record>& records);
-  void ask_for_offsets(Broker& broker);
+  void apply_step(Broker& broker, const Step& step, const std::vector<Record>& records);
+  void apply_step(Broker& broker, const Append& step, const std::vector<Record>& records);
+  void list_leader_offsets(Broker& broker);
 
   // --- timeouts and convergence ---
   //
   // Times out the broker's requests. The controller may still receive the proposal later.
-  void lose_patience(Broker& broker);
+  void time_out_requests(Broker& broker);
   // Heals all faults and runs until the replicas converge.
-  void settle();
-  bool is_settled();
+  void converge();
+  bool has_converged();
 
   std::mt19937_64 random_;
-  bool is_telling_;
+  bool is_tracing_;
   Coverage& coverage_;
   std::vector<Broker> brokers_;
   int32_t min_insync_replicas_;
   bool is_durable_;  // every replica flushes before acknowledging a record
   int64_t max_lag_ms_;
-  int calmness_;
+  int fault_interval_;
   ControllerForTest controller_;
   int64_t now_ms_ = 1000;
 
@@ -179,7 +179,7 @@ class PartitionForTest {
   std::vector<Record> committed_;  // records below any leader's high watermark, indexed by offset
   Offset deleted_{0};              // the highest log start offset set by any leader
   std::string failure_;
-  std::string story_;
+  std::string trace_;
 };
 
 }  // namespace moldau::replication

@@ -46,7 +46,7 @@ class ReplicaLog {
     epochs_.assign(record.epoch, record.batch);
     records_.push_back(record);
   }
-  void lead(LeaderEpoch epoch) { epochs_.assign(epoch, end()); }
+  void begin_epoch(LeaderEpoch epoch) { epochs_.assign(epoch, end()); }
   void flush() { flushed_ = end(); }
   void set_high_watermark(Offset to) { high_watermark_ = to; }
   void delete_before(Offset start) {
@@ -54,14 +54,14 @@ class ReplicaLog {
     epochs_.truncate_from_start(start);
   }
   void truncate(Offset to) {
-    if (to <= first_) return start_anew(to);
+    if (to <= first_) return truncate_fully(to);
     records_.resize(static_cast<size_t>(std::min(to, end()) - first_));
     start_ = std::min(start_, end());
     flushed_ = std::min(flushed_, end());
     high_watermark_ = std::min(high_watermark_, end());
     epochs_.truncate_from_end(end());
   }
-  void start_anew(Offset at) {
+  void truncate_fully(Offset at) {
     records_.clear();
     epochs_.clear();
     first_ = start_ = flushed_ = high_watermark_ = at;

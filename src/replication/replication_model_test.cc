@@ -8,19 +8,19 @@ namespace {
 
 TEST(Replication, keeps_committed_records_and_converges) {
   Coverage coverage;
-  const auto worlds = static_cast<int64_t>(rounds_for_test(4000));
-  for (int64_t seed = 0; seed < worlds; ++seed) {
+  const auto seeds = static_cast<int64_t>(rounds_for_test(4000));
+  for (int64_t seed = 0; seed < seeds; ++seed) {
     const std::string failure = PartitionForTest(static_cast<uint64_t>(seed), coverage, false).run();
     if (failure.empty()) continue;
-    PartitionForTest again(static_cast<uint64_t>(seed), coverage, true);
-    again.run();
-    FAIL() << "seed " << seed << ", " << failure << "\n" << again.story();
+    PartitionForTest replay(static_cast<uint64_t>(seed), coverage, true);
+    replay.run();
+    FAIL() << "seed " << seed << ", " << failure << "\n" << replay.trace();
   }
-  EXPECT_GT(coverage.committed, 2 * worlds);
-  EXPECT_GT(coverage.truncations, worlds / 8);
-  EXPECT_GT(coverage.new_beginnings, worlds / 40);
-  EXPECT_GT(coverage.leaders, 2 * worlds);
-  EXPECT_GT(coverage.isr_changes, 2 * worlds);
+  EXPECT_GT(coverage.committed, 2 * seeds);
+  EXPECT_GT(coverage.truncations, seeds / 8);
+  EXPECT_GT(coverage.full_truncations, seeds / 40);
+  EXPECT_GT(coverage.leaders, 2 * seeds);
+  EXPECT_GT(coverage.isr_changes, 2 * seeds);
 }
 
 }  // namespace

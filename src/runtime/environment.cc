@@ -2,8 +2,8 @@
 
 namespace moldau::runtime {
 
-task<result<WebAnswer, std::string>> Environment::fetch(WebRequest) {
-  return ready(result<WebAnswer, std::string>(fail(std::string("HTTP is not available in this environment"))));
+task<result<WebResponse, std::string>> Environment::fetch(WebRequest) {
+  return ready(result<WebResponse, std::string>(fail(std::string("HTTP is not available in this environment"))));
 }
 
 Uuid random_uuid(Environment& environment) {

@@ -59,7 +59,7 @@ class Environment {
 
   // Sends an HTTP request and returns the response, regardless of its status code. The error describes only the cause;
   // the caller adds context.
-  virtual task<result<WebAnswer, std::string>> fetch(WebRequest request);
+  virtual task<result<WebResponse, std::string>> fetch(WebRequest request);
 };
 
 // A random Uuid (version 4). Its string form never starts with '-', which command-line tools would mistake for an

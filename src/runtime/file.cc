@@ -13,20 +13,20 @@ std::string parent_of(const std::string& path) {
 }  // namespace
 
 task<io_result<std::string>> FileSystem::identity(std::string path) {
-  std::string spelled = path.starts_with('/') ? "" : ".";
-  for (size_t at = 0; at < path.size();) {
-    const size_t end = std::min(path.find('/', at), path.size());
-    const std::string name = path.substr(at, end - at);
+  std::string normalized = path.starts_with('/') ? "" : ".";
+  for (size_t pos = 0; pos < path.size();) {
+    const size_t end = std::min(path.find('/', pos), path.size());
+    const std::string name = path.substr(pos, end - pos);
     if (name == "..")
-      spelled.resize(std::min(spelled.rfind('/'), spelled.size()));
+      normalized.resize(std::min(normalized.rfind('/'), normalized.size()));
     else if (!name.empty() && name != ".")
-      spelled += "/" + name;
-    at = end + 1;
+      normalized += "/" + name;
+    pos = end + 1;
   }
-  return ready(io_result<std::string>(spelled.empty() ? "/" : std::move(spelled)));
+  return ready(io_result<std::string>(normalized.empty() ? "/" : std::move(normalized)));
 }
 
-task<io_result<Bytes>> FileSystem::read_foreign(std::string path, uint64_t limit_bytes) {
+task<io_result<Bytes>> FileSystem::read_external(std::string path, uint64_t limit_bytes) {
   return read_file(*this, std::move(path), limit_bytes);
 }
 
@@ -55,26 +55,26 @@ task<io_result<>> write_file_atomically(FileSystem& files, std::string path, Byt
 
 task<io_result<>> make_directories(FileSystem& files, std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-  std::vector<std::string> holders;  // of the missing directories, innermost first
+  std::vector<std::string> parents;  // of the missing directories, innermost first
   for (std::string missing = path; missing != "/" && missing != "."; missing = parent_of(missing)) {
     const auto status = co_await files.status(missing);
     if (status) break;
     if (status.error().error_number != ENOENT) co_return fail(IoError(status.error()));
-    holders.push_back(parent_of(missing));
+    parents.push_back(parent_of(missing));
   }
   MOLDAU_CO_CHECK(co_await files.create_directories(path));
-  for (const std::string& holder : holders) MOLDAU_CO_CHECK(co_await files.sync_directory(holder));
+  for (const std::string& parent : parents) MOLDAU_CO_CHECK(co_await files.sync_directory(parent));
   co_return io_result<>{};
 }
 
 task<io_result<>> remove_tree(FileSystem& files, std::string path) {
   MOLDAU_CO_TRY(const std::vector<DirectoryEntry> entries, co_await files.list(path));
   for (const DirectoryEntry& entry : entries) {
-    std::string inner = path + "/" + entry.name;
+    std::string child = path + "/" + entry.name;
     if (entry.is_directory)
-      MOLDAU_CO_CHECK(co_await remove_tree(files, std::move(inner)));
+      MOLDAU_CO_CHECK(co_await remove_tree(files, std::move(child)));
     else
-      MOLDAU_CO_CHECK(co_await files.remove(std::move(inner)));
+      MOLDAU_CO_CHECK(co_await files.remove(std::move(child)));
   }
   MOLDAU_CO_CHECK(co_await files.remove(std::move(path)));
   co_return io_result<>{};

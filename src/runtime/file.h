@@ -30,14 +30,14 @@ class File {
   [[nodiscard]] virtual const std::string& path() const = 0;
 
   // Reads until `buffer` is full or EOF is reached; returns the number of bytes read.
-  virtual task<io_result<size_t>> read_at(uint64_t position, MutableByteView into) = 0;
+  virtual task<io_result<size_t>> read_at(uint64_t position, MutableByteView buffer) = 0;
 
   // Like read_at, but blocks the calling thread. Only for work that runs off the shard.
-  virtual io_result<size_t> read_waiting(uint64_t position, MutableByteView into) = 0;
+  virtual io_result<size_t> read_blocking(uint64_t position, MutableByteView buffer) = 0;
 
   // Like read_at, for large one-time scans: where possible, uncached data is not left in the page cache.
-  virtual task<io_result<size_t>> read_once_at(uint64_t position, MutableByteView into) {
-    return read_at(position, into);
+  virtual task<io_result<size_t>> read_once_at(uint64_t position, MutableByteView buffer) {
+    return read_at(position, buffer);
   }
 
   // Writes all parts consecutively, starting at `position`. After an error, the contents from `position` onward are
@@ -46,7 +46,7 @@ class File {
 
   // Overwrites a few existing bytes synchronously, which may block the shard. For state that must be recorded before
   // anything else runs.
-  virtual io_result<> write_waiting(uint64_t position, ByteView bytes) = 0;
+  virtual io_result<> write_blocking(uint64_t position, ByteView bytes) = 0;
 
   // Flushes written data to stable storage (fdatasync). Never retry after an error: the kernel may have dropped the
   // dirty pages, so the file's contents are unknown even if a retry succeeds.
@@ -121,7 +121,7 @@ class FileSystem {
   virtual task<io_result<DiskSpace>> space(std::string path) = 0;
   // Reads an entire externally managed file, such as a certificate. If its mount hangs, only the caller is blocked.
   // Fails with EFBIG above `limit_bytes`, and with ESPIPE for special files, because a pipe may never reach EOF.
-  virtual task<io_result<Bytes>> read_foreign(std::string path, uint64_t limit_bytes);
+  virtual task<io_result<Bytes>> read_external(std::string path, uint64_t limit_bytes);
   // Returns a canonical identifier for `path`, which need not exist: paths, symlinks and mounts that resolve to the
   // same directory yield the same string. The default implementation only normalizes the path lexically.
   virtual task<io_result<std::string>> identity(std::string path);

@@ -45,8 +45,8 @@ inline void free_frame(void* frame, std::size_t size) noexcept { ::operator dele
 #else
 
 inline constexpr std::size_t frame_class_bytes = 64;
-inline constexpr std::size_t frame_classes = 32;  // up to 2 KiB
-inline constexpr uint32_t frames_kept = 256;      // per size class and thread
+inline constexpr std::size_t frame_classes = 32;    // up to 2 KiB
+inline constexpr uint32_t max_cached_frames = 256;  // per size class and thread
 
 struct FrameList {
   struct Free {
@@ -72,7 +72,7 @@ inline void free_frame(void* frame, std::size_t size) noexcept {
   const std::size_t size_class = (size - 1) / frame_class_bytes;
   if (size_class >= frame_classes) return ::operator delete(frame);
   FrameList& list = frame_lists[size_class];
-  if (list.count == frames_kept) return ::operator delete(frame);
+  if (list.count == max_cached_frames) return ::operator delete(frame);
   auto* const free = static_cast<FrameList::Free*>(frame);
   free->next = list.first;
   list.first = free;

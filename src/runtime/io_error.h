@@ -12,7 +12,7 @@ namespace moldau::runtime {
 // accounted for a tenth of the file-handling code size.
 struct IoError {
   IoError();
-  IoError(int number, std::string_view with_operation, std::string with_subject);
+  IoError(int number, std::string_view failed_operation, std::string path_or_address);
   IoError(const IoError&);
   IoError(IoError&&) noexcept;
   IoError& operator=(const IoError&);
@@ -27,7 +27,7 @@ struct IoError {
   [[nodiscard]] std::string message() const;
   // Whether the call had no effect because file descriptors or memory ran out. This does not indicate a disk failure,
   // and a retry may succeed. Always false for a flush, where any error means data loss.
-  [[nodiscard]] bool is_shortage() const;
+  [[nodiscard]] bool is_resource_exhausted() const;
   friend bool operator==(const IoError&, const IoError&) = default;
 };
 

@@ -18,30 +18,31 @@ class KeyedMutex {
   using Slots = std::map<Key, Slot>;
 
  public:
-  class [[nodiscard]] Held {
+  class [[nodiscard]] Guard {
    public:
-    Held(Slots& slots, Slots::iterator slot, Mutex::Held held) : slots_(&slots), slot_(slot), held_(std::move(held)) {}
-    Held(Held&& other) noexcept
-        : slots_(std::exchange(other.slots_, nullptr)), slot_(other.slot_), held_(std::move(other.held_)) {}
-    Held& operator=(Held&&) = delete;
-    ~Held() {
+    Guard(Slots& slots, Slots::iterator slot, Mutex::Guard guard)
+        : slots_(&slots), slot_(slot), guard_(std::move(guard)) {}
+    Guard(Guard&& other) noexcept
+        : slots_(std::exchange(other.slots_, nullptr)), slot_(other.slot_), guard_(std::move(other.guard_)) {}
+    Guard& operator=(Guard&&) = delete;
+    ~Guard() {
       if (slots_ == nullptr) return;
-      held_.reset();
+      guard_.reset();
       if (--slot_->second.users == 0) slots_->erase(slot_);
     }
 
    private:
     Slots* slots_;
     Slots::iterator slot_;
-    std::optional<Mutex::Held> held_;
+    std::optional<Mutex::Guard> guard_;
   };
 
   // Suspends only if another task holds the key's mutex.
-  [[nodiscard]] task<Held> lock(Key key) {
+  [[nodiscard]] task<Guard> lock(Key key) {
     const auto slot = slots_.try_emplace(std::move(key)).first;
     ++slot->second.users;
-    Mutex::Held held = co_await slot->second.mutex.lock();
-    co_return Held(slots_, slot, std::move(held));
+    Mutex::Guard guard = co_await slot->second.mutex.lock();
+    co_return Guard(slots_, slot, std::move(guard));
   }
   [[nodiscard]] bool is_idle() const { return slots_.empty(); }
 

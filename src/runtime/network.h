@@ -42,7 +42,7 @@ class Connection {
   std::shared_ptr<void> ticket;
 
   // Waits for at least one byte. Returns the number of bytes read, or 0 when the peer has closed its side.
-  virtual task<io_result<size_t>> read(MutableByteView into) = 0;
+  virtual task<io_result<size_t>> read(MutableByteView buffer) = 0;
 
   // Sends all parts in order. Fails with EPROTO if a file ends before its range does: the peer expects bytes that do
   // not exist.
@@ -59,7 +59,7 @@ class Connection {
 // called listen().
 class Admission {
  public:
-  static constexpr int64_t until_told = INT64_MAX;
+  static constexpr int64_t until_notified = INT64_MAX;
 
   virtual ~Admission() = default;
   // Called before each accept. Returns 0 to accept now, or the delay until the next check; `until_notified` waits for
@@ -74,18 +74,18 @@ class Listener {
   virtual ~Listener() = default;
   [[nodiscard]] virtual Address address() const = 0;  // with the actual port
   virtual void close() = 0;                           // stops accepting; existing connections stay open
-  virtual void look_again() = 0;                      // call on the listener's shard
+  virtual void recheck_admission() = 0;               // call on the listener's shard
 };
 
 struct ListenOptions {
-  static constexpr int32_t of_the_system = -1;
+  static constexpr int32_t system_default = -1;
 
   Admission* admission = nullptr;  // must outlive the listener; null: accept everything immediately
   // Socket buffer sizes (SO_SNDBUF, SO_RCVBUF); `system_default` leaves them to kernel autotuning. A send buffer of
   // several megabytes halves per-core throughput, because queued data is evicted from the CPU caches.
-  int32_t send_buffer_bytes = of_the_system;
-  int32_t receive_buffer_bytes = of_the_system;
-  int32_t backlog = of_the_system;  // accept queue length; `system_default`: the maximum
+  int32_t send_buffer_bytes = system_default;
+  int32_t receive_buffer_bytes = system_default;
+  int32_t backlog = system_default;  // accept queue length; `system_default`: the maximum
 };
 
 class Network {

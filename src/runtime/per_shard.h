@@ -75,28 +75,28 @@ class PerShard {
   }
 
   template <class Filter, class Work>
-  static task<void> run(const PerShard& all, Filter filter, Work work) {
+  static task<void> run(const PerShard& self, Filter filter, Work work) {
     Scope calls;
-    for (size_t i = 0; i < all.size(); ++i)
+    for (size_t i = 0; i < self.size(); ++i)
       if (filter(i))
-        calls.spawn(call_on(*all.shards_[i], [&work, &instance = all.at(i)] { return start(work, instance); }));
+        calls.spawn(call_on(*self.shards_[i], [&work, &instance = self.at(i)] { return start(work, instance); }));
     co_await calls.join();
   }
 
   template <class Value, class Filter, class Work>
-  static task<std::vector<Value>> collect(const PerShard& all, Filter filter, Work work) {
+  static task<std::vector<Value>> collect(const PerShard& self, Filter filter, Work work) {
     static_assert(!std::is_same_v<Value, bool>, "std::vector<bool> would share bytes between shards");
-    std::vector<Value> values(all.size());
+    std::vector<Value> values(self.size());
     Scope calls;
-    for (size_t i = 0; i < all.size(); ++i)
-      if (filter(i)) calls.spawn(call_into(*all.shards_[i], all.at(i), work, values[i]));
+    for (size_t i = 0; i < self.size(); ++i)
+      if (filter(i)) calls.spawn(call_into(*self.shards_[i], self.at(i), work, values[i]));
     co_await calls.join();
     co_return values;
   }
 
   template <class Value, class Work>
-  static task<void> call_into(Shard& shard, T& instance, Work& work, Value& into) {
-    into = co_await call_on(shard, [&] { return start(work, instance); });
+  static task<void> call_into(Shard& shard, T& instance, Work& work, Value& out) {
+    out = co_await call_on(shard, [&] { return start(work, instance); });
   }
 
   const std::vector<Shard*>& shards_;

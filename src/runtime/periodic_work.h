@@ -19,7 +19,7 @@ class PeriodicWork {
   // Stops all jobs; returns when none is running.
   [[nodiscard]] task<void> stop() {
     stopping_ = true;
-    stop_asked_.notify_all();
+    stop_requested_.notify_all();
     co_await loops_.join();
   }
 
@@ -30,14 +30,14 @@ class PeriodicWork {
     Shard& shard = Shard::current();
     while (true) {
       const int64_t deadline_us = shard.now_us() + interval_ms * 1000;
-      while (!stopping_ && shard.now_us() < deadline_us) (void)co_await stop_asked_.wait_until(deadline_us);
+      while (!stopping_ && shard.now_us() < deadline_us) (void)co_await stop_requested_.wait_until(deadline_us);
       if (stopping_) co_return;
       co_await work();
     }
   }
 
   bool stopping_ = false;
-  Signal stop_asked_;
+  Signal stop_requested_;
   Scope loops_;
 };
 

@@ -37,7 +37,7 @@ class Shard {
   virtual void post(Job job) = 0;
 
   // Resumes a coroutine of this shard, after everything already queued. Own thread only.
-  virtual void resume_soon(std::coroutine_handle<> waiting) = 0;
+  virtual void resume_soon(std::coroutine_handle<> coroutine) = 0;
 
   // Monotonic microseconds since an arbitrary start, read once per turn.
   [[nodiscard]] virtual int64_t now_us() const = 0;
@@ -80,14 +80,14 @@ class Shard {
 template <class Make>
 auto call_on(Shard& target, Make make) -> task<typename std::invoke_result_t<Make&>::value_type> {
   using T = typename std::invoke_result_t<Make&>::value_type;
-  Shard& home = Shard::current();
+  Shard& caller_shard = Shard::current();
   co_await target.enter();
   if constexpr (std::is_void_v<T>) {
     co_await make();
-    co_await home.enter();
+    co_await caller_shard.enter();
   } else {
     T value = co_await make();
-    co_await home.enter();
+    co_await caller_shard.enter();
     co_return value;
   }
 }

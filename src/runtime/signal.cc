@@ -35,10 +35,10 @@ void Signal::notify_all() {
   while (first_ != nullptr) notify_one();
 }
 
-task<Mutex::Held> Mutex::lock_later() {
+task<Mutex::Guard> Mutex::lock_slow() {
   co_await released_.wait();
   MOLDAU_ASSERT(locked_);
-  co_return Held(this);
+  co_return Guard(this);
 }
 
 void Mutex::unlock() {

@@ -58,12 +58,12 @@ class Signal {
 // Mutex: a FIFO exclusive lock that a task may hold across suspension points. `auto guard = co_await mutex.lock();`
 class Mutex {
  public:
-  class [[nodiscard]] Held {
+  class [[nodiscard]] Guard {
    public:
-    explicit Held(Mutex* mutex) : mutex_(mutex) {}
-    Held(Held&& other) noexcept : mutex_(std::exchange(other.mutex_, nullptr)) {}
-    Held& operator=(Held&&) = delete;
-    ~Held() {
+    explicit Guard(Mutex* mutex) : mutex_(mutex) {}
+    Guard(Guard&& other) noexcept : mutex_(std::exchange(other.mutex_, nullptr)) {}
+    Guard& operator=(Guard&&) = delete;
+    ~Guard() {
       if (mutex_ != nullptr) mutex_->unlock();
     }
 
@@ -73,16 +73,16 @@ class Mutex {
 
   [[nodiscard]] bool is_locked() const { return locked_; }
   // Suspends only if another task holds the mutex.
-  [[nodiscard]] task<Held> lock() {
+  [[nodiscard]] task<Guard> lock() {
     if (!locked_) {
       locked_ = true;
-      return ready(Held(this));
+      return ready(Guard(this));
     }
-    return lock_later();
+    return lock_slow();
   }
 
  private:
-  task<Held> lock_later();
+  task<Guard> lock_slow();
   void unlock();
 
   bool locked_ = false;  // stays true during the handoff to the next waiter

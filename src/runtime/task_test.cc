@@ -11,7 +11,7 @@ namespace {
 
 task<int> forty_two() { co_return 42; }
 task<int> twice(task<int> inner) { co_return 2 * co_await std::move(inner); }
-task<void> store(task<int> inner, int& into) { into = co_await std::move(inner); }
+task<void> store(task<int> inner, int& out) { out = co_await std::move(inner); }
 
 TEST(Task, is_lazy_until_it_is_awaited) {
   int seen = 0;
@@ -54,8 +54,8 @@ TEST(Task, supports_move_only_values) {
   std::unique_ptr<int> seen;
   Scope scope;
   auto make = []() -> task<std::unique_ptr<int>> { co_return std::make_unique<int>(5); };
-  auto take = [](task<std::unique_ptr<int>> inner, std::unique_ptr<int>& into) -> task<void> {
-    into = co_await std::move(inner);
+  auto take = [](task<std::unique_ptr<int>> inner, std::unique_ptr<int>& out) -> task<void> {
+    out = co_await std::move(inner);
   };
   scope.spawn(take(make(), seen));
   EXPECT_EQ(*seen, 5);

@@ -44,14 +44,14 @@ TEST(TimerHeap, agrees_with_an_ordered_map_under_random_calls) {
   std::mt19937_64 random(7);
   TimerHeap timers;
   std::map<std::pair<int64_t, int>, TimerId> model;
-  int made = 0;
+  int next_id = 0;
   int fired = -1;
   for (int step = 0; step < 20000; ++step) {
     const auto choice = random() % 3;
     if (choice == 0 || model.empty()) {
       const auto deadline = static_cast<int64_t>(random() % 100);
-      const int name = made++;
-      model[{deadline, name}] = timers.add(deadline, [&fired, name] { fired = name; });
+      const int id = next_id++;
+      model[{deadline, id}] = timers.add(deadline, [&fired, id] { fired = id; });
     } else if (choice == 1) {
       auto victim = std::next(model.begin(), static_cast<long>(random() % model.size()));
       EXPECT_TRUE(timers.cancel(victim->second));

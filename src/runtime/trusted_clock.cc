@@ -16,7 +16,7 @@ int64_t TrustedClock::ahead_ms() const {
 
 int64_t TrustedClock::now_ms() const { return ahead_ms() == 0 ? environment_.wall_clock_ms() : steady_ms(); }
 
-void TrustedClock::follow() {
+void TrustedClock::resync() {
   if (ahead_ms() == 0) trust(environment_.wall_clock_ms(), environment_.uptime_ms());
 }
 

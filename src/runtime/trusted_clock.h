@@ -34,7 +34,7 @@ class TrustedClock {
   [[nodiscard]] int64_t bound_ms() const { return bound_ms_.load(std::memory_order_relaxed); }
   // Adopts the current wall clock if it is trusted, so that small corrections do not add up to a jump. Call it
   // regularly.
-  void follow();
+  void resync();
 
  private:
   Environment& environment_;

@@ -17,10 +17,10 @@ struct ClockWorld {
   World world{1};
   Node& node = world.add_node("node");
 
-  void run(const std::function<void(TrustedClock&, Environment&)>& look) {
-    world.boot(node, [&look](Environment& environment) -> task<void> {
+  void run(const std::function<void(TrustedClock&, Environment&)>& body) {
+    world.boot(node, [&body](Environment& environment) -> task<void> {
       TrustedClock clock(environment);
-      look(clock, environment);
+      body(clock, environment);
       return ready();
     });
     ASSERT_TRUE(world.run_until([this] { return !node.is_running(); }, 1'000'000'000));
@@ -28,61 +28,61 @@ struct ClockWorld {
 };
 
 TEST(TrustedClock, tracks_wall_clock_within_bound) {
-  ClockWorld at;
-  at.run([&](TrustedClock& clock, Environment& environment) {
+  ClockWorld fixture;
+  fixture.run([&](TrustedClock& clock, Environment& environment) {
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
-    at.node.clock_offset_ms += hour_ms;
+    fixture.node.clock_offset_ms += hour_ms;
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
     EXPECT_EQ(clock.ahead_ms(), 0);
   });
 }
 
 TEST(TrustedClock, does_not_jump_ahead) {
-  ClockWorld at;
-  at.run([&](TrustedClock& clock, Environment& environment) {
+  ClockWorld fixture;
+  fixture.run([&](TrustedClock& clock, Environment& environment) {
     const int64_t before_ms = environment.wall_clock_ms();
-    at.node.clock_offset_ms += hour_ms + 1;
+    fixture.node.clock_offset_ms += hour_ms + 1;
     EXPECT_EQ(clock.now_ms(), before_ms);
     EXPECT_EQ(clock.ahead_ms(), hour_ms + 1);
-    at.node.clock_offset_ms -= hour_ms + 1;
+    fixture.node.clock_offset_ms -= hour_ms + 1;
     EXPECT_EQ(clock.ahead_ms(), 0);
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
   });
 }
 
 TEST(TrustedClock, follows_a_wall_clock_that_is_set_back) {
-  ClockWorld at;
-  at.run([&](TrustedClock& clock, Environment& environment) {
-    at.node.clock_offset_ms -= 1000 * hour_ms;
+  ClockWorld fixture;
+  fixture.run([&](TrustedClock& clock, Environment& environment) {
+    fixture.node.clock_offset_ms -= 1000 * hour_ms;
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
     EXPECT_EQ(clock.ahead_ms(), 0);
   });
 }
 
 TEST(TrustedClock, accepts_confirmed_jump) {
-  ClockWorld at;
-  at.run([&](TrustedClock& clock, Environment& environment) {
-    at.node.clock_offset_ms += 100 * hour_ms;
+  ClockWorld fixture;
+  fixture.run([&](TrustedClock& clock, Environment& environment) {
+    fixture.node.clock_offset_ms += 100 * hour_ms;
     EXPECT_EQ(clock.ahead_ms(), 100 * hour_ms);
-    clock.follow();
+    clock.resync();
     EXPECT_EQ(clock.ahead_ms(), 100 * hour_ms) << "the jump is not confirmed yet";
     clock.set_bound_ms(101 * hour_ms);
-    clock.follow();
+    clock.resync();
     clock.set_bound_ms(hour_ms);
     EXPECT_EQ(clock.ahead_ms(), 0);
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
     clock.set_bound_ms(-1);
-    at.node.clock_offset_ms += 100'000 * hour_ms;
+    fixture.node.clock_offset_ms += 100'000 * hour_ms;
     EXPECT_EQ(clock.ahead_ms(), 0);
   });
 }
 
 // While the machine is suspended, both uptime and the wall clock advance, regardless of its other clocks.
 TEST(TrustedClock, sleep_does_not_count_as_a_jump) {
-  ClockWorld at;
-  at.run([&](TrustedClock& clock, Environment& environment) {
+  ClockWorld fixture;
+  fixture.run([&](TrustedClock& clock, Environment& environment) {
     clock.trust(environment.wall_clock_ms(), environment.uptime_ms() - 48 * hour_ms);
-    at.node.clock_offset_ms += 48 * hour_ms;
+    fixture.node.clock_offset_ms += 48 * hour_ms;
     EXPECT_EQ(clock.ahead_ms(), 0);
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
   });

@@ -19,11 +19,11 @@ struct WebRequest {
   std::string trusted_certificates;  // PEM; empty: the system trust store
   int64_t connect_timeout_ms = 10'000;
   int64_t timeout_ms = 10'000;  // for the entire request
-  size_t max_answer_bytes = 1 << 20;
+  size_t max_response_bytes = 1 << 20;
   std::shared_ptr<std::atomic<bool>> stop;  // set to true to cancel the request; may be null
 };
 
-struct WebAnswer {
+struct WebResponse {
   int status = 0;
   std::string body;
 };

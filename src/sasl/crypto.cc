@@ -26,9 +26,9 @@ Bytes hash(Digest digest, ByteView data) {
 
 Bytes hmac(Digest digest, ByteView key, ByteView data) {
   Bytes result(digest_bytes(digest));
-  const void* made = HMAC(function_of(digest), key.data(), static_cast<int>(key.size()), as_uchar(data), data.size(),
-                          as_uchar(result), nullptr);
-  MOLDAU_ASSERT(made != nullptr);
+  const void* mac = HMAC(function_of(digest), key.data(), static_cast<int>(key.size()), as_uchar(data), data.size(),
+                         as_uchar(result), nullptr);
+  MOLDAU_ASSERT(mac != nullptr);
   return result;
 }
 

@@ -18,31 +18,31 @@ namespace moldau::sasl {
 struct Identity {
   std::string user;                      // principal name
   std::optional<int64_t> expires_at_ms;  // credential expiry, in wall-clock time
-  bool is_by_token = false;              // authenticated with a delegation token (KIP-48)
+  bool is_token_authenticated = false;   // authenticated with a delegation token (KIP-48)
   std::string token_id = {};
 };
 
 // Neither message may contain a secret, and `client_message` must not enable user enumeration.
 struct Failure {
-  std::string for_client;
-  std::string for_log;
+  std::string client_message;
+  std::string log_message;
 };
 
 struct ServerStep {
-  Bytes answer;
+  Bytes challenge;
   std::optional<Identity> identity;  // set by the last step
 };
 
 class ServerExchange {
  public:
   virtual ~ServerExchange() = default;
-  [[nodiscard]] virtual result<ServerStep, Failure> step(ByteView from_client) = 0;
+  [[nodiscard]] virtual result<ServerStep, Failure> step(ByteView client_response) = 0;
   // Whether step() may block on file I/O or compute for milliseconds, and so must not run on a shard.
   [[nodiscard]] virtual bool may_block() const { return false; }
 };
 
 struct ClientStep {
-  Bytes answer;
+  Bytes response;
   bool is_done = false;  // the exchange is complete, and the client expects no further challenge
 };
 

@@ -14,9 +14,9 @@ namespace {
 constexpr std::byte no_security_layer{1};
 constexpr size_t layer_message_bytes = 4;
 
-Failure gssapi_failure(std::string for_log) {
+Failure gssapi_failure(std::string log_message) {
   return {"Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI",
-          std::move(for_log)};
+          std::move(log_message)};
 }
 
 // Tells the library where to find keys and tickets. The strings must outlive this object.
@@ -55,14 +55,14 @@ class GssapiServer final : public ServerExchange {
   explicit GssapiServer(std::shared_ptr<const Acceptor> acceptor) : acceptor_(std::move(acceptor)) {}
   [[nodiscard]] bool may_block() const override { return true; }
 
-  result<ServerStep, Failure> step(ByteView from_client) override {
+  result<ServerStep, Failure> step(ByteView client_response) override {
     switch (state_) {
-      case State::establishes:
-        return establish(from_client);
+      case State::establishing:
+        return establish(client_response);
       case State::established:
         return offer_layers();
       case State::offered:
-        return finish(from_client);
+        return finish(client_response);
       case State::ended:
         break;
     }
@@ -70,22 +70,22 @@ class GssapiServer final : public ServerExchange {
   }
 
  private:
-  enum class State { establishes, established, offered, ended };
+  enum class State { establishing, established, offered, ended };
 
   result<ServerStep, Failure> establish(ByteView token) {
     gss_buffer_desc input{token.size(), const_cast<void*>(static_cast<const void*>(token.data()))};
-    GssBuffer answer;
+    GssBuffer output;
     OM_uint32 minor = 0;
     const OM_uint32 major =
         gss().accept_sec_context(&minor, context_.address(), acceptor_->key.get(), &input, GSS_C_NO_CHANNEL_BINDINGS,
-                                 client_.address(), nullptr, answer.get(), nullptr, nullptr, nullptr);
+                                 client_.address(), nullptr, output.get(), nullptr, nullptr, nullptr);
     if (GSS_ERROR(major)) {
       state_ = State::ended;
       return fail(gssapi_failure(gss_reason(major, minor)));
     }
     if (major == GSS_S_COMPLETE) state_ = State::established;
-    if (major == GSS_S_COMPLETE && answer.bytes().empty()) return offer_layers();
-    return ServerStep{to_bytes(answer.bytes()), std::nullopt};
+    if (major == GSS_S_COMPLETE && output.bytes().empty()) return offer_layers();
+    return ServerStep{to_bytes(output.bytes()), std::nullopt};
   }
 
   result<ServerStep, Failure> offer_layers() {
@@ -112,7 +112,7 @@ class GssapiServer final : public ServerExchange {
   }
 
   std::shared_ptr<const Acceptor> acceptor_;
-  State state_ = State::establishes;
+  State state_ = State::establishing;
   GssContext context_;
   GssName client_;
 };
@@ -126,26 +126,26 @@ class GssapiClient final : public ClientExchange {
 
   result<ClientStep, std::string> step(ByteView challenge) override {
     switch (state_) {
-      case State::begins:
+      case State::initial:
         MOLDAU_CHECK(log_in());
-        state_ = State::establishes;
+        state_ = State::establishing;
         return establish(challenge);
-      case State::establishes:
+      case State::establishing:
         return establish(challenge);
       case State::established:
         return choose_layer(challenge);
       case State::chosen:
-        return ClientStep{.answer = {}, .is_done = true};
+        return ClientStep{.response = {}, .is_done = true};
     }
     return fail(std::string("unreachable"));
   }
 
  private:
-  enum class State { begins, establishes, established, chosen };
+  enum class State { initial, establishing, established, chosen };
 
   // With a keytab, tickets go into an in-memory cache that later connections reuse.
   result<void, std::string> log_in() {
-    if (!gss().problem.empty()) return fail(std::string(gss().problem));
+    if (!gss().load_error.empty()) return fail(std::string(gss().load_error));
     const std::string cache =
         login_.keytab.empty() ? login_.ticket_cache : "MEMORY:" + login_.principal + login_.keytab;
     CredentialStore store;
@@ -160,16 +160,16 @@ class GssapiClient final : public ClientExchange {
 
   result<ClientStep, std::string> establish(ByteView challenge) {
     gss_buffer_desc input{challenge.size(), const_cast<void*>(static_cast<const void*>(challenge.data()))};
-    GssBuffer answer;
+    GssBuffer output;
     OM_uint32 minor = 0;
     const OM_uint32 major =
         gss().init_sec_context(&minor, credential_.get(), context_.address(), target_.get(), krb5_mechanism(),
                                GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG | GSS_C_INTEG_FLAG, 0, GSS_C_NO_CHANNEL_BINDINGS,
-                               challenge.empty() ? GSS_C_NO_BUFFER : &input, nullptr, answer.get(), nullptr, nullptr);
+                               challenge.empty() ? GSS_C_NO_BUFFER : &input, nullptr, output.get(), nullptr, nullptr);
     if (GSS_ERROR(major))
       return fail("Kerberos authentication failed for service " + server_ + ": " + gss_reason(major, minor));
     if (major == GSS_S_COMPLETE) state_ = State::established;
-    return ClientStep{.answer = to_bytes(answer.bytes()), .is_done = false};
+    return ClientStep{.response = to_bytes(output.bytes()), .is_done = false};
   }
 
   result<ClientStep, std::string> choose_layer(ByteView challenge) {
@@ -179,12 +179,12 @@ class GssapiClient final : public ClientExchange {
       return fail(std::string("the server requires a GSSAPI security layer, which is not supported; use TLS instead"));
     MOLDAU_TRY(auto choice, context_.wrap(std::array{no_security_layer, std::byte{0}, std::byte{0}, std::byte{0}}));
     state_ = State::chosen;
-    return ClientStep{.answer = std::move(choice), .is_done = false};
+    return ClientStep{.response = std::move(choice), .is_done = false};
   }
 
   KerberosLogin login_;
   std::string server_;  // "kafka@host"
-  State state_ = State::begins;
+  State state_ = State::initial;
   GssCredential credential_;
   GssName target_;
   GssContext context_;
@@ -212,7 +212,7 @@ result<KerberosLogin, std::string> read_kerberos_login(const LoginModule& module
 
 result<std::shared_ptr<const GssapiAcceptor>, std::string> make_gssapi_acceptor(const KerberosLogin& login,
                                                                                 const std::vector<std::string>& rules) {
-  if (!gss().problem.empty()) return fail(std::string(gss().problem));
+  if (!gss().load_error.empty()) return fail(std::string(gss().load_error));
   auto names = KerberosNames::parse(rules, gss().default_realm);
   if (!names) return fail("sasl.kerberos.principal.to.local.rules: " + names.error());
   const auto acceptor = std::make_shared<Acceptor>(std::move(*names));

@@ -9,25 +9,25 @@ namespace moldau::sasl {
 namespace {
 
 template <class Function>
-void find_function(void* library, const char* name, Function& function, std::string& problem) {
+void find_function(void* library, const char* name, Function& function, std::string& load_error) {
   function = reinterpret_cast<Function>(dlsym(library, name));
-  if (function == nullptr) problem = std::string("the Kerberos library has no function ") + name;
+  if (function == nullptr) load_error = std::string("the Kerberos library has no function ") + name;
 }
 
 // The default realm from krb5.conf; empty if there is none.
-std::string read_default_realm(std::string& problem) {
+std::string read_default_realm(std::string& load_error) {
   void* library = dlopen("libkrb5.so.3", RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr) return {};
   decltype(&krb5_init_context) init_context = nullptr;
   decltype(&krb5_free_context) free_context = nullptr;
   decltype(&krb5_get_default_realm) get_default_realm = nullptr;
   decltype(&krb5_free_default_realm) free_default_realm = nullptr;
-  find_function(library, "krb5_init_context", init_context, problem);
-  find_function(library, "krb5_free_context", free_context, problem);
-  find_function(library, "krb5_get_default_realm", get_default_realm, problem);
-  find_function(library, "krb5_free_default_realm", free_default_realm, problem);
+  find_function(library, "krb5_init_context", init_context, load_error);
+  find_function(library, "krb5_free_context", free_context, load_error);
+  find_function(library, "krb5_get_default_realm", get_default_realm, load_error);
+  find_function(library, "krb5_free_default_realm", free_default_realm, load_error);
   krb5_context context = nullptr;
-  if (!problem.empty() || init_context(&context) != 0) return {};
+  if (!load_error.empty() || init_context(&context) != 0) return {};
   std::string realm;
   if (char* text = nullptr; get_default_realm(context, &text) == 0) {
     realm = text;
@@ -41,22 +41,22 @@ GssapiLibrary load() {
   GssapiLibrary gss;
   void* library = dlopen("libgssapi_krb5.so.2", RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr) {
-    gss.problem = "the Kerberos library cannot be loaded; install the package libgssapi-krb5-2";
+    gss.load_error = "the Kerberos library cannot be loaded; install the package libgssapi-krb5-2";
     return gss;
   }
-  find_function(library, "gss_accept_sec_context", gss.accept_sec_context, gss.problem);
-  find_function(library, "gss_acquire_cred_from", gss.acquire_cred_from, gss.problem);
-  find_function(library, "gss_delete_sec_context", gss.delete_sec_context, gss.problem);
-  find_function(library, "gss_display_name", gss.display_name, gss.problem);
-  find_function(library, "gss_display_status", gss.display_status, gss.problem);
-  find_function(library, "gss_import_name", gss.import_name, gss.problem);
-  find_function(library, "gss_init_sec_context", gss.init_sec_context, gss.problem);
-  find_function(library, "gss_release_buffer", gss.release_buffer, gss.problem);
-  find_function(library, "gss_release_cred", gss.release_cred, gss.problem);
-  find_function(library, "gss_release_name", gss.release_name, gss.problem);
-  find_function(library, "gss_unwrap", gss.unwrap, gss.problem);
-  find_function(library, "gss_wrap", gss.wrap, gss.problem);
-  gss.default_realm = read_default_realm(gss.problem);
+  find_function(library, "gss_accept_sec_context", gss.accept_sec_context, gss.load_error);
+  find_function(library, "gss_acquire_cred_from", gss.acquire_cred_from, gss.load_error);
+  find_function(library, "gss_delete_sec_context", gss.delete_sec_context, gss.load_error);
+  find_function(library, "gss_display_name", gss.display_name, gss.load_error);
+  find_function(library, "gss_display_status", gss.display_status, gss.load_error);
+  find_function(library, "gss_import_name", gss.import_name, gss.load_error);
+  find_function(library, "gss_init_sec_context", gss.init_sec_context, gss.load_error);
+  find_function(library, "gss_release_buffer", gss.release_buffer, gss.load_error);
+  find_function(library, "gss_release_cred", gss.release_cred, gss.load_error);
+  find_function(library, "gss_release_name", gss.release_name, gss.load_error);
+  find_function(library, "gss_unwrap", gss.unwrap, gss.load_error);
+  find_function(library, "gss_wrap", gss.wrap, gss.load_error);
+  gss.default_realm = read_default_realm(gss.load_error);
   return gss;
 }
 

@@ -28,7 +28,7 @@ struct GssapiLibrary {
   decltype(&gss_unwrap) unwrap = nullptr;
   decltype(&gss_wrap) wrap = nullptr;
   std::string default_realm;  // from krb5.conf; may be empty
-  std::string problem;        // why the library is unusable; empty if it loaded
+  std::string load_error;     // why the library is unusable; empty if it loaded
 };
 
 // Check `load_error` before calling any function. The first call loads the library and reads files.

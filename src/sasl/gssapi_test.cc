@@ -35,39 +35,39 @@ int reserve_port() {
 }
 
 struct Gssapi : testing::Test {
-  static inline std::string folder;
+  static inline std::string directory;
   static inline FILE* kdc = nullptr;
   static inline int kdc_pid = 0;
 
   static void SetUpTestSuite() {
-    folder = (std::filesystem::temp_directory_path() / "moldau-kdc-XXXXXX").string();
-    ASSERT_NE(mkdtemp(folder.data()), nullptr);
-    const std::string command = std::string("exec " MOLDAU_SOURCE_DIR "/tests/programs/kdc ") + folder + " " +
+    directory = (std::filesystem::temp_directory_path() / "moldau-kdc-XXXXXX").string();
+    ASSERT_NE(mkdtemp(directory.data()), nullptr);
+    const std::string command = std::string("exec " MOLDAU_SOURCE_DIR "/tests/programs/kdc ") + directory + " " +
                                 std::to_string(reserve_port()) + " alice kafka/localhost kafka/other";
     kdc = popen(command.c_str(), "r");
     ASSERT_EQ(std::fscanf(kdc, "ready %d", &kdc_pid), 1) << "is krb5-kdc installed?";
-    setenv("KRB5_CONFIG", (folder + "/krb5.conf").c_str(), 1);
+    setenv("KRB5_CONFIG", (directory + "/krb5.conf").c_str(), 1);
   }
   static void TearDownTestSuite() {
     if (kdc_pid > 0) kill(kdc_pid, SIGTERM);
     pclose(kdc);
-    std::filesystem::remove_all(folder);
+    std::filesystem::remove_all(directory);
   }
 
   static KerberosLogin login(const std::string& principal, const std::string& keytab) {
-    return {.principal = principal, .keytab = folder + "/" + keytab + ".keytab", .ticket_cache = {}};
+    return {.principal = principal, .keytab = directory + "/" + keytab + ".keytab", .ticket_cache = {}};
   }
 
   // Runs the exchange until the client is authenticated or either side fails.
-  static result<Identity, std::string> talk(ServerExchange& server, ClientExchange& client) {
-    ServerStep answer;
+  static result<Identity, std::string> run_exchange(ServerExchange& server, ClientExchange& client) {
+    ServerStep server_step;
     for (int messages = 0; messages < 10; ++messages) {
-      auto message = client.step(answer.answer);
+      auto message = client.step(server_step.challenge);
       if (!message) return fail("client: " + message.error());
-      if (message->is_done) return answer.identity ? *answer.identity : Identity{};
-      auto next = server.step(message->answer);
-      if (!next) return fail("server: " + next.error().for_log);
-      answer = std::move(*next);
+      if (message->is_done) return server_step.identity ? *server_step.identity : Identity{};
+      auto next = server.step(message->response);
+      if (!next) return fail("server: " + next.error().log_message);
+      server_step = std::move(*next);
     }
     return fail(std::string("the exchange did not terminate"));
   }
@@ -76,10 +76,10 @@ struct Gssapi : testing::Test {
 TEST_F(Gssapi, authenticates_the_client) {
   const auto acceptor = make_gssapi_acceptor(login("kafka/localhost", "kafka.localhost"), {"DEFAULT"});
   ASSERT_TRUE(acceptor) << acceptor.error();
-  for (int time = 0; time < 2; ++time) {
+  for (int attempt = 0; attempt < 2; ++attempt) {
     const auto server = (*acceptor)->begin();
     const auto client = make_gssapi_client(login("alice", "alice"), "kafka", "localhost");
-    const auto identity = talk(*server, *client);
+    const auto identity = run_exchange(*server, *client);
     ASSERT_TRUE(identity) << identity.error();
     EXPECT_EQ(identity->user, "alice");
   }
@@ -90,13 +90,13 @@ TEST_F(Gssapi, applies_principal_to_local_rules) {
       make_gssapi_acceptor(login("", "kafka.localhost"), {"RULE:[2:$1-$2]/U", "RULE:[1:$1](bob)", "DEFAULT"});
   ASSERT_TRUE(acceptor) << acceptor.error();
   const auto client = make_gssapi_client(login("kafka/other", "kafka.other"), "kafka", "localhost");
-  const auto identity = talk(*(*acceptor)->begin(), *client);
+  const auto identity = run_exchange(*(*acceptor)->begin(), *client);
   ASSERT_TRUE(identity) << identity.error();
   EXPECT_EQ(identity->user, "KAFKA-OTHER");
 
   const auto strict = make_gssapi_acceptor(login("", "kafka.localhost"), {"RULE:[1:$1](bob)"});
   const auto alice = make_gssapi_client(login("alice", "alice"), "kafka", "localhost");
-  EXPECT_EQ(talk(*(*strict)->begin(), *alice).error(),
+  EXPECT_EQ(run_exchange(*(*strict)->begin(), *alice).error(),
             "server: principal alice@MOLDAU.TEST cannot be mapped to a user name: no rule in "
             "sasl.kerberos.principal.to.local.rules matches");
 }
@@ -106,13 +106,13 @@ TEST_F(Gssapi, rejects_wrong_keys_and_garbage) {
   ASSERT_TRUE(acceptor) << acceptor.error();
   const auto client = make_gssapi_client(login("alice", "alice"), "kafka", "other");
   const auto server = (*acceptor)->begin();
-  EXPECT_TRUE(talk(*server, *client).error().starts_with("server: "));
+  EXPECT_TRUE(run_exchange(*server, *client).error().starts_with("server: "));
   EXPECT_FALSE(server->step({}));
   EXPECT_FALSE((*acceptor)->begin()->step(as_bytes("garbage")));
   EXPECT_FALSE((*acceptor)->begin()->step({}));
 
-  const auto stranger = make_gssapi_client(login("alice", "kafka.other"), "kafka", "localhost");
-  EXPECT_TRUE(stranger->step({}).error().starts_with("Kerberos"));
+  const auto impostor = make_gssapi_client(login("alice", "kafka.other"), "kafka", "localhost");
+  EXPECT_TRUE(impostor->step({}).error().starts_with("Kerberos"));
 }
 
 TEST_F(Gssapi, acceptor_requires_a_keytab_entry_for_its_principal) {

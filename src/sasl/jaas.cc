@@ -14,7 +14,7 @@ struct JaasToken {
   JaasTokenKind kind = JaasTokenKind::end;
   std::string word;
   char other = 0;
-  std::size_t begins_at = 0;
+  std::size_t position = 0;
 
   [[nodiscard]] bool is(char c) const { return kind == JaasTokenKind::other && other == c; }
 };
@@ -34,34 +34,34 @@ class JaasTokenizer {
 
   JaasToken next() {
     skip_blanks_and_comments();
-    JaasToken token{.begins_at = at_};
+    JaasToken token{.position = position_};
     if (at_end()) return token;
-    if (text_[at_] == '"' || text_[at_] == '\'') {
+    if (text_[position_] == '"' || text_[position_] == '\'') {
       token.kind = JaasTokenKind::word;
       token.word = quoted();
-    } else if (may_begin_word(text_[at_])) {
+    } else if (may_begin_word(text_[position_])) {
       token.kind = JaasTokenKind::word;
-      while (!at_end() && may_continue_word(text_[at_])) token.word.push_back(text_[at_++]);
+      while (!at_end() && may_continue_word(text_[position_])) token.word.push_back(text_[position_++]);
     } else {
       token.kind = JaasTokenKind::other;
-      token.other = text_[at_++];
+      token.other = text_[position_++];
     }
     return token;
   }
 
  private:
-  [[nodiscard]] bool at_end() const { return at_ >= text_.size(); }
-  [[nodiscard]] bool at_line_end() const { return text_[at_] == '\n' || text_[at_] == '\r'; }
+  [[nodiscard]] bool at_end() const { return position_ >= text_.size(); }
+  [[nodiscard]] bool at_line_end() const { return text_[position_] == '\n' || text_[position_] == '\r'; }
 
   void skip_blanks_and_comments() {
     while (!at_end()) {
-      if (static_cast<unsigned char>(text_[at_]) <= ' ') {
-        ++at_;
-      } else if (text_.substr(at_).starts_with("/*")) {
-        const auto end = text_.find("*/", at_ + 2);
-        at_ = end == std::string_view::npos ? text_.size() : end + 2;
-      } else if (text_[at_] == '/') {  // a single slash starts a line comment
-        while (!at_end() && !at_line_end()) ++at_;
+      if (static_cast<unsigned char>(text_[position_]) <= ' ') {
+        ++position_;
+      } else if (text_.substr(position_).starts_with("/*")) {
+        const auto end = text_.find("*/", position_ + 2);
+        position_ = end == std::string_view::npos ? text_.size() : end + 2;
+      } else if (text_[position_] == '/') {  // a single slash starts a line comment
+        while (!at_end() && !at_line_end()) ++position_;
       } else {
         return;
       }
@@ -71,41 +71,41 @@ class JaasTokenizer {
   // Ends at the matching quote or at the end of the line.
   std::string quoted() {
     std::string word;
-    const char quote = text_[at_++];
-    while (!at_end() && text_[at_] != quote && !at_line_end()) {
-      if (text_[at_] == '\\' && at_ + 1 < text_.size()) {
-        ++at_;
+    const char quote = text_[position_++];
+    while (!at_end() && text_[position_] != quote && !at_line_end()) {
+      if (text_[position_] == '\\' && position_ + 1 < text_.size()) {
+        ++position_;
         append_escaped(word);
       } else {
-        word.push_back(text_[at_++]);
+        word.push_back(text_[position_++]);
       }
     }
-    if (!at_end() && text_[at_] == quote) ++at_;
+    if (!at_end() && text_[position_] == quote) ++position_;
     return word;
   }
 
   void append_escaped(std::string& word) {
-    const char c = text_[at_];
+    const char c = text_[position_];
     if (is_octal(c)) return append_octal(word);
-    ++at_;
+    ++position_;
     constexpr std::string_view names = "abfnrtv";
     constexpr std::string_view characters = "\a\b\f\n\r\t\v";
-    const auto named = names.find(c);
-    word.push_back(named == std::string_view::npos ? c : characters[named]);
+    const auto index = names.find(c);
+    word.push_back(index == std::string_view::npos ? c : characters[index]);
   }
 
   // An ISO 8859-1 character, up to \377.
   void append_octal(std::string& word) {
-    const std::size_t digits = text_[at_] <= '3' ? 3 : 2;
+    const std::size_t digits = text_[position_] <= '3' ? 3 : 2;
     unsigned code = 0;
-    for (std::size_t i = 0; i < digits && !at_end() && is_octal(text_[at_]); ++i)
-      code = code * 8 + static_cast<unsigned>(text_[at_++] - '0');
+    for (std::size_t i = 0; i < digits && !at_end() && is_octal(text_[position_]); ++i)
+      code = code * 8 + static_cast<unsigned>(text_[position_++] - '0');
     if (code >= 0x80) word.push_back(static_cast<char>(0xC0 | code >> 6));
     word.push_back(static_cast<char>(code >= 0x80 ? 0x80 | (code & 0x3F) : code));
   }
 
   std::string_view text_;
-  std::size_t at_ = 0;
+  std::size_t position_ = 0;
 };
 
 std::optional<ControlFlag> control_flag(std::string_view word) {
@@ -118,9 +118,9 @@ std::optional<ControlFlag> control_flag(std::string_view word) {
 }
 
 std::unexpected<std::string> expected_at(const JaasToken& token, std::string_view what) {
-  const auto place =
-      token.kind == JaasTokenKind::end ? "end of input" : "character " + std::to_string(token.begins_at + 1);
-  return fail("expected " + std::string(what) + " at " + place +
+  const auto location =
+      token.kind == JaasTokenKind::end ? "end of input" : "character " + std::to_string(token.position + 1);
+  return fail("expected " + std::string(what) + " at " + location +
               "; syntax: LOGIN_MODULE required NAME=\"VALUE\" NAME=\"VALUE\";");
 }
 

@@ -98,12 +98,12 @@ const SignatureAlgorithm* find_signature_algorithm(std::string_view name) {
   return found == signature_algorithms.end() ? nullptr : found;
 }
 
-bool JsonWebKey::suits(const SignatureAlgorithm& algorithm) const {
+bool JsonWebKey::supports(const SignatureAlgorithm& algorithm) const {
   return curve_ == algorithm.curve && (only_algorithm_.empty() || only_algorithm_ == algorithm.name);
 }
 
 bool JsonWebKey::verifies(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const {
-  MOLDAU_ASSERT(suits(algorithm));
+  MOLDAU_ASSERT(supports(algorithm));
   const std::unique_ptr<EVP_MD_CTX, OpensslFree<EVP_MD_CTX_free>> context(EVP_MD_CTX_new());
   EVP_PKEY_CTX* options = nullptr;  // owned by `context`
   if (!context || EVP_DigestVerifyInit_ex(context.get(), &options, algorithm.digest, nullptr, nullptr,
@@ -179,10 +179,10 @@ result<JsonWebKeys, std::string> parse_json_web_keys(std::string_view json) {
   if (error) return fail(std::string("is not JSON"));
   const auto* object = document.if_object();
   const auto* member = object ? object->if_contains("keys") : nullptr;
-  const auto* listed = member ? member->if_array() : nullptr;
-  if (!listed) return fail(std::string("is not a JSON Web Key Set: it has no `keys` array"));
+  const auto* entries = member ? member->if_array() : nullptr;
+  if (!entries) return fail(std::string("is not a JSON Web Key Set: it has no `keys` array"));
   JsonWebKeys keys;
-  for (const auto& entry : *listed)
+  for (const auto& entry : *entries)
     if (const auto* description = entry.if_object())
       if (auto key = JsonWebKeyReader::read(*description)) keys.push_back(std::move(*key));
   if (keys.empty())

@@ -29,7 +29,7 @@ struct SignatureAlgorithm {
 class JsonWebKey {
  public:
   [[nodiscard]] const std::optional<std::string>& id() const { return id_; }
-  [[nodiscard]] bool suits(const SignatureAlgorithm& algorithm) const;
+  [[nodiscard]] bool supports(const SignatureAlgorithm& algorithm) const;
   // The key must support `algorithm`.
   [[nodiscard]] bool verifies(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const;
 

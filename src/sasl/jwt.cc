@@ -14,12 +14,12 @@
 namespace moldau::sasl {
 namespace {
 
-std::unexpected<JwtError> refuse(std::string reason) { return fail(JwtError{std::move(reason), std::nullopt}); }
+std::unexpected<JwtError> reject(std::string reason) { return fail(JwtError{std::move(reason), std::nullopt}); }
 
 // Truncates and sanitizes an untrusted string for logging.
 std::string quoted_claim(std::string_view text) {
-  constexpr std::size_t longest = 100;
-  return "'" + printable(text.substr(0, longest)) + (text.size() > longest ? "...'" : "'");
+  constexpr std::size_t max_length = 100;
+  return "'" + printable(text.substr(0, max_length)) + (text.size() > max_length ? "...'" : "'");
 }
 
 std::optional<boost::json::object> decoded_object(std::string_view part) {
@@ -42,15 +42,15 @@ std::optional<std::string_view> text_claim(const boost::json::object& claims, st
 // Converts a NumericDate (possibly fractional seconds since the epoch). Returns nullopt if the claim is missing or
 // invalid.
 std::optional<int64_t> time_claim_ms(const boost::json::object& claims, std::string_view name) {
-  constexpr double latest_seconds = 1e12;  // far beyond any clock, and safe to multiply
+  constexpr double max_seconds = 1e12;  // far beyond any clock, and safe to multiply
   const auto* value = claims.if_contains(name);
   if (!value || !value->is_number()) return std::nullopt;
   const double seconds = std::floor(value->to_number<double>());
-  if (!(seconds >= 0 && seconds <= latest_seconds)) return std::nullopt;
+  if (!(seconds >= 0 && seconds <= max_seconds)) return std::nullopt;
   return static_cast<int64_t>(seconds) * 1000;
 }
 
-bool names_one_of(const boost::json::object& claims, std::string_view name, const std::vector<std::string>& expected) {
+bool matches_any(const boost::json::object& claims, std::string_view name, const std::vector<std::string>& expected) {
   const auto is_expected = [&](const boost::json::value& value) {
     return value.is_string() && std::ranges::find(expected, text_of(value.get_string())) != expected.end();
   };
@@ -79,29 +79,29 @@ bool has_valid_scope(const boost::json::object& claims, std::string_view name) {
 result<void, JwtError> check_times(const boost::json::object& claims, const JwtRules& rules, int64_t now_ms) {
   const auto expires = time_claim_ms(claims, "exp");
   const auto issued = time_claim_ms(claims, "iat");
-  if (!expires) return refuse("missing or invalid exp claim");
-  if (!issued) return refuse("missing or invalid iat claim");
-  if (now_ms - rules.clock_skew_ms >= *expires) return refuse("expired at " + instant_text(*expires));
-  if (*expires < *issued) return refuse("exp claim is earlier than iat");
+  if (!expires) return reject("missing or invalid exp claim");
+  if (!issued) return reject("missing or invalid iat claim");
+  if (now_ms - rules.clock_skew_ms >= *expires) return reject("expired at " + format_timestamp(*expires));
+  if (*expires < *issued) return reject("exp claim is earlier than iat");
   if (!claims.contains("nbf")) return {};
-  const auto begins = time_claim_ms(claims, "nbf");
-  if (!begins) return refuse("invalid nbf claim");
-  if (*expires < *begins) return refuse("exp claim is earlier than nbf");
-  if (now_ms + rules.clock_skew_ms < *begins) return refuse("not valid before " + instant_text(*begins));
+  const auto not_before = time_claim_ms(claims, "nbf");
+  if (!not_before) return reject("invalid nbf claim");
+  if (*expires < *not_before) return reject("exp claim is earlier than nbf");
+  if (now_ms + rules.clock_skew_ms < *not_before) return reject("not valid before " + format_timestamp(*not_before));
   return {};
 }
 
 result<VerifiedJwt, JwtError> check_claims(const boost::json::object& claims, const JwtRules& rules, int64_t now_ms) {
   MOLDAU_CHECK(check_times(claims, rules, now_ms));
   if (rules.expected_issuer && text_claim(claims, "iss") != *rules.expected_issuer)
-    return refuse("issuer (iss) " + quoted_claim(text_claim(claims, "iss").value_or("")) +
+    return reject("issuer (iss) " + quoted_claim(text_claim(claims, "iss").value_or("")) +
                   " does not match sasl.oauthbearer.expected.issuer");
-  if (!rules.expected_audiences.empty() && !names_one_of(claims, "aud", rules.expected_audiences))
-    return refuse("audience (aud) does not match sasl.oauthbearer.expected.audience");
+  if (!rules.expected_audiences.empty() && !matches_any(claims, "aud", rules.expected_audiences))
+    return reject("audience (aud) does not match sasl.oauthbearer.expected.audience");
   if (!has_valid_scope(claims, rules.scope_claim))
-    return refuse("scope claim " + quoted_claim(rules.scope_claim) + " has an empty or duplicate value");
+    return reject("scope claim " + quoted_claim(rules.scope_claim) + " has an empty or duplicate value");
   auto subject = text_claim(claims, rules.subject_claim).value_or("");
-  if (is_blank_text(subject)) return refuse("missing or empty subject claim " + quoted_claim(rules.subject_claim));
+  if (is_blank_text(subject)) return reject("missing or empty subject claim " + quoted_claim(rules.subject_claim));
   subject.remove_prefix(subject.find_first_not_of(" \t\r\n"));
   subject = subject.substr(0, subject.find_last_not_of(" \t\r\n") + 1);
   return VerifiedJwt{std::string(subject), *time_claim_ms(claims, "exp")};
@@ -114,30 +114,30 @@ result<VerifiedJwt, JwtError> verify_jwt(std::string_view token, const JsonWebKe
   const auto header_end = token.find('.');
   const auto claims_end = token.find('.', header_end + 1);
   if (header_end == std::string_view::npos || claims_end == std::string_view::npos)
-    return refuse("malformed JWT: missing header, claims or signature");
+    return reject("malformed JWT: missing header, claims or signature");
   const auto header = decoded_object(token.substr(0, header_end));
   const auto signature = from_base64url(token.substr(claims_end + 1));
-  if (!header || !signature) return refuse("malformed JWT: cannot decode the header or signature");
-  if (header->contains("crit")) return refuse("unsupported critical header extensions (crit)");
+  if (!header || !signature) return reject("malformed JWT: cannot decode the header or signature");
+  if (header->contains("crit")) return reject("unsupported critical header extensions (crit)");
 
   const auto algorithm_name = text_claim(*header, "alg").value_or("");
   const auto* algorithm = find_signature_algorithm(algorithm_name);
   if (!algorithm)
-    return refuse("unsupported signature algorithm " + quoted_claim(algorithm_name) +
+    return reject("unsupported signature algorithm " + quoted_claim(algorithm_name) +
                   "; expected RS, PS or ES with 256, 384 or 512");
   const auto key_id = text_claim(*header, "kid");
   bool is_key_known = false;
   const bool is_signed = std::ranges::any_of(keys, [&](const JsonWebKey& key) {
-    if ((key_id && key.id() != *key_id) || !key.suits(*algorithm)) return false;
+    if ((key_id && key.id() != *key_id) || !key.supports(*algorithm)) return false;
     is_key_known = true;
     return key.verifies(*algorithm, as_bytes(token.substr(0, claims_end)), *signature);
   });
   if (!is_key_known && key_id)
     return fail(JwtError{"the JWKS has no key with id " + quoted_claim(*key_id), std::string(*key_id)});
-  if (!is_signed) return refuse("invalid signature");
+  if (!is_signed) return reject("invalid signature");
 
   const auto claims = decoded_object(token.substr(header_end + 1, claims_end - header_end - 1));
-  if (!claims) return refuse("malformed JWT: cannot decode the claims");
+  if (!claims) return reject("malformed JWT: cannot decode the claims");
   return check_claims(*claims, rules, now_ms);
 }
 

@@ -25,7 +25,7 @@ PrivateKey read_private_key(std::string_view pem, const std::string& passphrase)
 }
 
 // Converts a DER signature to the JWS format: R and S concatenated.
-Bytes joined_numbers(const std::vector<unsigned char>& der, int key_bits) {
+Bytes der_to_jws_signature(const std::vector<unsigned char>& der, int key_bits) {
   const auto* begin = der.data();
   const std::unique_ptr<ECDSA_SIG, OpensslFree<ECDSA_SIG_free>> numbers(
       d2i_ECDSA_SIG(nullptr, &begin, static_cast<long>(der.size())));
@@ -46,8 +46,8 @@ result<std::string, std::string> sign_jwt(std::string_view header, std::string_v
   MOLDAU_ASSERT(algorithm.scheme != SignatureScheme::rsa_pss);  // Kafka clients do not support it
   const auto key = read_private_key(private_key, passphrase);
   if (!key) return fail(std::string("is not a PEM private key, or its passphrase is wrong"));
-  const bool is_curve = algorithm.scheme == SignatureScheme::ecdsa;
-  if (EVP_PKEY_is_a(key.get(), is_curve ? "EC" : "RSA") != 1)
+  const bool is_ecdsa = algorithm.scheme == SignatureScheme::ecdsa;
+  if (EVP_PKEY_is_a(key.get(), is_ecdsa ? "EC" : "RSA") != 1)
     return fail("is not compatible with algorithm " + std::string(algorithm.name));
 
   std::string token = to_base64url(as_bytes(header)) + "." + to_base64url(as_bytes(claims));
@@ -63,7 +63,7 @@ result<std::string, std::string> sign_jwt(std::string_view header, std::string_v
     return fail(std::string("cannot be used for signing"));
   signature.resize(size);
   token += '.';
-  token += is_curve ? to_base64url(joined_numbers(signature, EVP_PKEY_get_bits(key.get())))
+  token += is_ecdsa ? to_base64url(der_to_jws_signature(signature, EVP_PKEY_get_bits(key.get())))
                     : to_base64url(std::as_bytes(std::span(signature)));
   return token;
 }

@@ -19,7 +19,8 @@ JwtRules strict_rules() { return {.expected_issuer = "https://id.example", .expe
 JsonWebKeys test_keys() { return *parse_json_web_keys(token_lines(MOLDAU_SOURCE_DIR).front()); }
 
 // Returns why a token with these claims is rejected; empty if it is accepted.
-std::string refusal(std::string_view claims, const JwtRules& rules = strict_rules(), int64_t now_ms = issued_ms) {
+std::string rejection_reason(std::string_view claims, const JwtRules& rules = strict_rules(),
+                             int64_t now_ms = issued_ms) {
   const auto verified = verify_jwt(token_with(claims), test_keys(), rules, now_ms);
   return verified ? "" : verified.error().reason;
 }
@@ -27,9 +28,10 @@ std::string refusal(std::string_view claims, const JwtRules& rules = strict_rule
 // Valid claims, with one overridden by `changed` (`"name":value`).
 std::string claims_with(std::string_view changed) {
   std::string claims = "{" + std::string(changed);
-  for (const std::string_view usual : {R"("iss":"https://id.example")", R"("aud":"kafka")", R"("sub":"alice")",
-                                       R"("iat":1700000000)", R"("exp":1700003600)"})
-    if (usual.substr(0, 5) != changed.substr(0, 5)) claims += (claims == "{" ? "" : ",") + std::string(usual);
+  for (const std::string_view default_claim : {R"("iss":"https://id.example")", R"("aud":"kafka")", R"("sub":"alice")",
+                                               R"("iat":1700000000)", R"("exp":1700003600)"})
+    if (default_claim.substr(0, 5) != changed.substr(0, 5))
+      claims += (claims == "{" ? "" : ",") + std::string(default_claim);
   return claims + "}";
 }
 
@@ -53,11 +55,11 @@ TEST(Jwt, verifies_rfc_example_signatures) {
   int examples = 0;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with('#')) continue;
-    std::istringstream words(line);
+    std::istringstream fields(line);
     std::string algorithm;
     std::string key;
     std::string token;
-    words >> algorithm >> key >> token;
+    fields >> algorithm >> key >> token;
     const auto keys = parse_json_web_keys("{\"keys\":[" + key + "]}");
     ASSERT_TRUE(keys) << keys.error();
     const auto dot = token.rfind('.');
@@ -70,27 +72,28 @@ TEST(Jwt, verifies_rfc_example_signatures) {
 }
 
 TEST(Jwt, claims_are_validated) {
-  EXPECT_EQ(refusal(claims_with("")), "");
-  EXPECT_EQ(refusal(claims_with(R"("iss":"https://evil")")),
+  EXPECT_EQ(rejection_reason(claims_with("")), "");
+  EXPECT_EQ(rejection_reason(claims_with(R"("iss":"https://evil")")),
             "issuer (iss) 'https://evil' does not match sasl.oauthbearer.expected.issuer");
-  EXPECT_EQ(refusal(claims_with(R"("aud":["else"])")),
+  EXPECT_EQ(rejection_reason(claims_with(R"("aud":["else"])")),
             "audience (aud) does not match sasl.oauthbearer.expected.audience");
-  EXPECT_EQ(refusal(claims_with(R"("aud":["else","kafka"])")), "");
-  EXPECT_EQ(refusal(claims_with(R"("aud":["else"],"iss":"x")"), JwtRules{}), "");
-  EXPECT_EQ(refusal(claims_with(R"("sub":" ")")), "missing or empty subject claim 'sub'");
-  EXPECT_EQ(refusal(claims_with(R"("client_id":"bob","sub":"")"), {.subject_claim = "client_id"}), "");
-  EXPECT_EQ(refusal(claims_with(R"("exp":null)")), "missing or invalid exp claim");
-  EXPECT_EQ(refusal(claims_with(R"("iat":"soon")")), "missing or invalid iat claim");
-  EXPECT_EQ(refusal(claims_with(R"("iat":1700003601)")), "exp claim is earlier than iat");
-  EXPECT_NE(refusal(claims_with(R"("scope":["a","a"])")), "");
-  EXPECT_EQ(refusal(claims_with(R"("scope":["a","b"])")), "");
+  EXPECT_EQ(rejection_reason(claims_with(R"("aud":["else","kafka"])")), "");
+  EXPECT_EQ(rejection_reason(claims_with(R"("aud":["else"],"iss":"x")"), JwtRules{}), "");
+  EXPECT_EQ(rejection_reason(claims_with(R"("sub":" ")")), "missing or empty subject claim 'sub'");
+  EXPECT_EQ(rejection_reason(claims_with(R"("client_id":"bob","sub":"")"), {.subject_claim = "client_id"}), "");
+  EXPECT_EQ(rejection_reason(claims_with(R"("exp":null)")), "missing or invalid exp claim");
+  EXPECT_EQ(rejection_reason(claims_with(R"("iat":"soon")")), "missing or invalid iat claim");
+  EXPECT_EQ(rejection_reason(claims_with(R"("iat":1700003601)")), "exp claim is earlier than iat");
+  EXPECT_NE(rejection_reason(claims_with(R"("scope":["a","a"])")), "");
+  EXPECT_EQ(rejection_reason(claims_with(R"("scope":["a","b"])")), "");
 }
 
 TEST(Jwt, time_checks_allow_clock_skew) {
-  EXPECT_EQ(refusal(claims_with(""), strict_rules(), expires_ms + 29'999), "");
-  EXPECT_EQ(refusal(claims_with(""), strict_rules(), expires_ms + 30'000), "expired at 2023-11-14T23:13:20.000Z");
-  EXPECT_EQ(refusal(claims_with(R"("nbf":1700000030)")), "");
-  EXPECT_EQ(refusal(claims_with(R"("nbf":1700000031)")), "not valid before 2023-11-14T22:13:51.000Z");
+  EXPECT_EQ(rejection_reason(claims_with(""), strict_rules(), expires_ms + 29'999), "");
+  EXPECT_EQ(rejection_reason(claims_with(""), strict_rules(), expires_ms + 30'000),
+            "expired at 2023-11-14T23:13:20.000Z");
+  EXPECT_EQ(rejection_reason(claims_with(R"("nbf":1700000030)")), "");
+  EXPECT_EQ(rejection_reason(claims_with(R"("nbf":1700000031)")), "not valid before 2023-11-14T22:13:51.000Z");
 }
 
 TEST(Jwt, requires_a_signature_by_a_known_public_key) {

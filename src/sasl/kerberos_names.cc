@@ -35,7 +35,7 @@ std::string re2_replacement(std::string_view java) {
 }
 
 // Expands $0, $1 and $2. Null if there is any other reference.
-std::optional<std::string> fill(std::string_view format, const std::vector<std::string>& parts) {
+std::optional<std::string> expand_format(std::string_view format, const std::vector<std::string>& parts) {
   std::string text;
   for (size_t i = 0; i < format.size(); ++i) {
     if (format[i] != '$') {
@@ -91,7 +91,7 @@ result<KerberosNames::Rule, std::string> KerberosNames::parse_rule(const std::st
   if (!re2::RE2::FullMatch(text, grammar, &rule.parts, &rule.format, &parenthesis, &match, &substitution, &from, &to,
                            &global, &letter_case))
     return fail("'" + text + "' is neither DEFAULT nor RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L");
-  if (!fill(rule.format, std::vector<std::string>(rule.parts + 1)))
+  if (!expand_format(rule.format, std::vector<std::string>(rule.parts + 1)))
     return fail("'" + text + "': each $ must be followed by a number from 0 to " + std::to_string(rule.parts));
   if (!parenthesis.empty() && !(rule.match = compile(match)))
     return fail("'" + text + "': '" + match + "' is not a valid RE2 regular expression");
@@ -111,7 +111,7 @@ result<KerberosNames::Rule, std::string> KerberosNames::parse_rule(const std::st
 std::optional<std::string> KerberosNames::apply(const Rule& rule, const std::vector<std::string>& parts) const {
   if (rule.is_default) return parts[0] == default_realm_ ? std::optional(parts[1]) : std::nullopt;
   if (parts.size() != rule.parts + 1) return std::nullopt;
-  std::string name = *fill(rule.format, parts);
+  std::string name = *expand_format(rule.format, parts);
   if (rule.match && !re2::RE2::FullMatch(name, *rule.match)) return std::nullopt;
   if (rule.from) {
     if (rule.is_global)

@@ -77,17 +77,17 @@ class OauthbearerServer final : public ServerExchange {
  public:
   explicit OauthbearerServer(const OauthbearerAuthority& authority) : authority_(authority) {}
 
-  result<ServerStep, Failure> step(ByteView from_client) override {
+  result<ServerStep, Failure> step(ByteView client_response) override {
     // After an error challenge, authentication fails regardless of the client's response.
-    if (!refusal_.empty()) return fail(Failure{std::string(invalid_token), std::move(refusal_)});
-    const auto message = parse_bearer_message(as_text(from_client));
+    if (!rejection_reason_.empty()) return fail(Failure{std::string(invalid_token), std::move(rejection_reason_)});
+    const auto message = parse_bearer_message(as_text(client_response));
     if (!message) return fail(Failure{"Invalid OAUTHBEARER client first message", "malformed client-first message"});
 
     const auto keys = authority_.keys.keys();
     auto token = verify_jwt(message->token, *keys, authority_.rules, authority_.wall_clock_ms());
     if (!token) {
-      if (token.error().unknown_key_id) authority_.keys.look_for(*token.error().unknown_key_id);
-      refusal_ = "the token was rejected: " + token.error().reason;
+      if (token.error().unknown_key_id) authority_.keys.on_unknown_key(*token.error().unknown_key_id);
+      rejection_reason_ = "the token was rejected: " + token.error().reason;
       return ServerStep{to_bytes(invalid_token), std::nullopt};
     }
     if (!message->authorization_id.empty() && message->authorization_id != token->subject)
@@ -98,7 +98,7 @@ class OauthbearerServer final : public ServerExchange {
 
  private:
   const OauthbearerAuthority& authority_;
-  std::string refusal_;  // for the log; set once the error challenge has been sent
+  std::string rejection_reason_;  // for the log; set once the error challenge has been sent
 };
 
 class OauthbearerClient final : public ClientExchange {
@@ -108,13 +108,13 @@ class OauthbearerClient final : public ClientExchange {
 
   result<ClientStep, std::string> step(ByteView challenge) override {
     switch (std::exchange(state_, State::failed)) {
-      case State::begins:
+      case State::initial:
         return first_message();
-      case State::waits:
-        if (challenge.empty()) return ClientStep{.answer = {}, .is_done = true};
-        state_ = State::refused;
-        return ClientStep{.answer = {std::byte{separator}}, .is_done = false};
-      case State::refused:
+      case State::awaiting_result:
+        if (challenge.empty()) return ClientStep{.response = {}, .is_done = true};
+        state_ = State::rejected;
+        return ClientStep{.response = {std::byte{separator}}, .is_done = false};
+      case State::rejected:
       case State::failed:
         break;
     }
@@ -122,7 +122,7 @@ class OauthbearerClient final : public ClientExchange {
   }
 
  private:
-  enum class State { begins, waits, refused, failed };
+  enum class State { initial, awaiting_result, rejected, failed };
 
   result<ClientStep, std::string> first_message() {
     if (!bearer_token("Bearer " + token_)) return fail(std::string("the OAuth token contains invalid characters"));
@@ -136,13 +136,13 @@ class OauthbearerClient final : public ClientExchange {
       message += name + "=" + value + separator;
     }
     message += separator;
-    state_ = State::waits;
-    return ClientStep{.answer = to_bytes(message), .is_done = false};
+    state_ = State::awaiting_result;
+    return ClientStep{.response = to_bytes(message), .is_done = false};
   }
 
   std::string token_;
   std::map<std::string, std::string> extensions_;
-  State state_ = State::begins;
+  State state_ = State::initial;
 };
 
 }  // namespace

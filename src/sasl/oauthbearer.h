@@ -26,7 +26,7 @@ class TokenKeys {
   virtual ~TokenKeys() = default;
   [[nodiscard]] virtual std::shared_ptr<const JsonWebKeys> keys() const = 0;
   // Called when a token has an unknown key id: the provider may have rotated its keys.
-  virtual void look_for(std::string_view key_id) = 0;
+  virtual void on_unknown_key(std::string_view key_id) = 0;
 };
 
 struct OauthbearerAuthority {

@@ -14,7 +14,7 @@ using namespace moldau::sasl;
 class NoKeys final : public TokenKeys {
  public:
   [[nodiscard]] std::shared_ptr<const JsonWebKeys> keys() const override { return none_; }
-  void look_for(std::string_view) override {}
+  void on_unknown_key(std::string_view) override {}
 
  private:
   std::shared_ptr<const JsonWebKeys> none_ = std::make_shared<JsonWebKeys>();
@@ -24,7 +24,7 @@ void must_fail(const OauthbearerAuthority& authority, std::string_view message) 
   const auto server = make_oauthbearer_server(authority);
   const auto first = server->step(moldau::as_bytes(message));
   if (!first) return;
-  MOLDAU_ASSERT(!first->identity && !first->answer.empty());
+  MOLDAU_ASSERT(!first->identity && !first->challenge.empty());
   MOLDAU_ASSERT(!server->step(moldau::as_bytes(message)));
 }
 

@@ -13,12 +13,12 @@ inline constexpr std::string_view plain_mechanism = "PLAIN";
 
 class PlainServer final : public ServerExchange {
  public:
-  using IsPassword = std::function<bool(const std::string& user, std::string_view password)>;
-  explicit PlainServer(IsPassword is_password) : is_password_(std::move(is_password)) {}
-  [[nodiscard]] result<ServerStep, Failure> step(ByteView from_client) override;
+  using PasswordVerifier = std::function<bool(const std::string& user, std::string_view password)>;
+  explicit PlainServer(PasswordVerifier verify_password) : verify_password_(std::move(verify_password)) {}
+  [[nodiscard]] result<ServerStep, Failure> step(ByteView client_response) override;
 
  private:
-  IsPassword is_password_;
+  PasswordVerifier verify_password_;
 };
 
 class PlainClient final : public ClientExchange {

@@ -16,7 +16,7 @@ namespace {
 constexpr std::string_view no_channel_binding = "n,,";
 constexpr size_t max_message_bytes = 8192;
 // Bounds the work that a not yet authenticated server can make the client do.
-constexpr int32_t max_iterations_of_a_stranger = 1'000'000;
+constexpr int32_t max_accepted_iterations = 1'000'000;
 
 // One `x=value` attribute of a message.
 struct Attribute {
@@ -44,7 +44,7 @@ bool is_nonce(std::string_view text) {
 }
 
 // Decodes a saslname: `=2C` is a comma and `=3D` an equals sign. Neither may appear unescaped.
-std::optional<std::string> read_name(std::string_view text) {
+std::optional<std::string> unescape_name(std::string_view text) {
   std::string name;
   while (!text.empty()) {
     if (text.starts_with("=2C") || text.starts_with("=3D")) {
@@ -59,7 +59,7 @@ std::optional<std::string> read_name(std::string_view text) {
   return name.empty() ? std::nullopt : std::optional(name);
 }
 
-std::string write_name(std::string_view name) {
+std::string escape_name(std::string_view name) {
   std::string text;
   for (const char c : name) {
     if (c == ',')
@@ -75,7 +75,7 @@ std::string write_name(std::string_view name) {
 struct ClientFirst {
   std::string name;
   std::string authorization_name;  // still escaped
-  std::string_view written_name;
+  std::string_view escaped_name;
   std::string_view nonce;
   std::string_view bare;  // without the GS2 header
   bool is_token = false;
@@ -86,7 +86,7 @@ std::optional<ClientFirst> read_client_first(std::string_view message) {
   const size_t header_end = message.find(',', 2);
   if (header_end == std::string_view::npos) return std::nullopt;
   const std::string_view authorization = message.substr(2, header_end - 2);
-  if (!authorization.empty() && (!authorization.starts_with("a=") || !read_name(authorization.substr(2))))
+  if (!authorization.empty() && (!authorization.starts_with("a=") || !unescape_name(authorization.substr(2))))
     return std::nullopt;
   ClientFirst first{.authorization_name = std::string(authorization.empty() ? "" : authorization.substr(2)),
                     .bare = message.substr(header_end + 1)};
@@ -94,8 +94,8 @@ std::optional<ClientFirst> read_client_first(std::string_view message) {
   if (!attributes) return std::nullopt;
   if (attributes->front().name == 'm') attributes->erase(attributes->begin());
   if (attributes->size() < 2 || (*attributes)[0].name != 'n' || (*attributes)[1].name != 'r') return std::nullopt;
-  const auto name = read_name((*attributes)[0].value);
-  first.written_name = (*attributes)[0].value;
+  const auto name = unescape_name((*attributes)[0].value);
+  first.escaped_name = (*attributes)[0].value;
   first.nonce = (*attributes)[1].value;
   if (!name || !is_nonce(first.nonce)) return std::nullopt;
   first.name = *name;
@@ -169,8 +169,8 @@ Bytes scram_salt(ByteView seed) {
   constexpr size_t length = 25;  // 130 bits in base 36
   MOLDAU_ASSERT(seed.size() >= length);
   Bytes salt;
-  for (const std::byte one : seed.first(length))
-    salt.push_back(static_cast<std::byte>(digits[std::to_integer<size_t>(one) % digits.size()]));
+  for (const std::byte seed_byte : seed.first(length))
+    salt.push_back(static_cast<std::byte>(digits[std::to_integer<size_t>(seed_byte) % digits.size()]));
   return salt;
 }
 
@@ -179,22 +179,23 @@ Bytes scram_salt(ByteView seed) {
 ScramServer::ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoy decoy)
     : mechanism_(mechanism), find_user_(std::move(find_user)), decoy_(std::move(decoy)) {}
 
-Failure ScramServer::failure(std::string why) const {
-  return {.for_client = fmt::format(
+Failure ScramServer::failure(std::string reason) const {
+  return {.client_message = fmt::format(
               "Authentication failed during authentication due to invalid credentials with SASL mechanism {}",
               name_of(mechanism_)),
-          .for_log = std::move(why)};
+          .log_message = std::move(reason)};
 }
 
-result<ServerStep, Failure> ScramServer::step(ByteView from_client) {
-  if (from_client.size() > max_message_bytes) return fail(failure("the message is too long"));
-  return std::exchange(is_begun_, true) ? answer_final(as_text(from_client)) : answer_first(as_text(from_client));
+result<ServerStep, Failure> ScramServer::step(ByteView client_response) {
+  if (client_response.size() > max_message_bytes) return fail(failure("the message is too long"));
+  return std::exchange(has_started_, true) ? handle_client_final(as_text(client_response))
+                                           : handle_client_first(as_text(client_response));
 }
 
-result<ServerStep, Failure> ScramServer::answer_first(std::string_view message) {
+result<ServerStep, Failure> ScramServer::handle_client_first(std::string_view message) {
   const auto first = read_client_first(message);
   if (!first) return fail(failure("malformed client-first message"));
-  if (!first->authorization_name.empty() && first->authorization_name != first->written_name)
+  if (!first->authorization_name.empty() && first->authorization_name != first->escaped_name)
     return fail(failure("the authorization id differs from the username"));
   name_ = first->name;
   user_ = find_user_(name_, first->is_token);
@@ -210,10 +211,10 @@ result<ServerStep, Failure> ScramServer::answer_first(std::string_view message) 
   nonce_ = fmt::format("{}{}", first->nonce, new_nonce());
   client_first_bare_ = first->bare;
   server_first_ = fmt::format("r={},s={},i={}", nonce_, to_base64(keys_.salt), keys_.iterations);
-  return ServerStep{.answer = to_bytes(server_first_)};
+  return ServerStep{.challenge = to_bytes(server_first_)};
 }
 
-result<ServerStep, Failure> ScramServer::answer_final(std::string_view message) {
+result<ServerStep, Failure> ScramServer::handle_client_final(std::string_view message) {
   const auto last = read_client_final(message);
   if (!last) return fail(failure("malformed client-final message"));
   if (last->nonce != nonce_) return fail(failure("nonce mismatch in the client-final message"));
@@ -221,38 +222,39 @@ result<ServerStep, Failure> ScramServer::answer_final(std::string_view message) 
     keys_ = scram_keys(mechanism_, salt_password(mechanism_, user_->password, keys_.salt, keys_.iterations), keys_.salt,
                        keys_.iterations);
   const Digest digest = digest_of(mechanism_);
-  const std::string signed_text = fmt::format("{},{},{}", client_first_bare_, server_first_, last->without_proof);
-  const Bytes signature = hmac(digest, keys_.stored_key, as_bytes(signed_text));
-  const bool is_proved = last->proof.size() == signature.size() &&
-                         equal_in_constant_time(hash(digest, exclusive_or(last->proof, signature)), keys_.stored_key);
+  const std::string auth_message = fmt::format("{},{},{}", client_first_bare_, server_first_, last->without_proof);
+  const Bytes signature = hmac(digest, keys_.stored_key, as_bytes(auth_message));
+  const bool is_proof_valid =
+      last->proof.size() == signature.size() &&
+      equal_in_constant_time(hash(digest, exclusive_or(last->proof, signature)), keys_.stored_key);
   if (!user_) return fail(failure(fmt::format("unknown user {} for {}", name_, name_of(mechanism_))));
-  if (!is_proved) return fail(failure(fmt::format("wrong password for user {}", name_)));
-  const Bytes own_signature = hmac(digest, keys_.server_key, as_bytes(signed_text));
-  return ServerStep{.answer = to_bytes("v=" + to_base64(own_signature)), .identity = user_->identity};
+  if (!is_proof_valid) return fail(failure(fmt::format("wrong password for user {}", name_)));
+  const Bytes server_signature = hmac(digest, keys_.server_key, as_bytes(auth_message));
+  return ServerStep{.challenge = to_bytes("v=" + to_base64(server_signature)), .identity = user_->identity};
 }
 
 // --- client ---
 
 ScramClient::ScramClient(ScramMechanism mechanism, std::string user, std::string password, bool is_token)
     : mechanism_(mechanism), password_(std::move(password)), nonce_(new_nonce()) {
-  client_first_bare_ = fmt::format("n={},r={}{}", write_name(user), nonce_, is_token ? ",tokenauth=true" : "");
+  client_first_bare_ = fmt::format("n={},r={}{}", escape_name(user), nonce_, is_token ? ",tokenauth=true" : "");
 }
 
 result<ClientStep, std::string> ScramClient::step(ByteView challenge) {
   switch (state_) {
-    case State::begins:
-      state_ = State::awaits_first;
-      return ClientStep{.answer = to_bytes(fmt::format("{}{}", no_channel_binding, client_first_bare_))};
-    case State::awaits_first:
-      state_ = State::awaits_final;
-      return answer_first(as_text(challenge));
-    case State::awaits_final:
-      return check_final(as_text(challenge));
+    case State::initial:
+      state_ = State::awaiting_server_first;
+      return ClientStep{.response = to_bytes(fmt::format("{}{}", no_channel_binding, client_first_bare_))};
+    case State::awaiting_server_first:
+      state_ = State::awaiting_server_final;
+      return handle_server_first(as_text(challenge));
+    case State::awaiting_server_final:
+      return verify_server_final(as_text(challenge));
   }
   return fail(std::string());
 }
 
-result<ClientStep, std::string> ScramClient::answer_first(std::string_view server_first) {
+result<ClientStep, std::string> ScramClient::handle_server_first(std::string_view server_first) {
   const auto attributes = split_attributes(server_first);
   if (!attributes || attributes->size() < 3 || (*attributes)[0].name != 'r' || (*attributes)[1].name != 's' ||
       (*attributes)[2].name != 'i')
@@ -265,21 +267,21 @@ result<ClientStep, std::string> ScramClient::answer_first(std::string_view serve
   if (!salt || error != std::errc() || end != count.data() + count.size() || !nonce.starts_with(nonce_) ||
       nonce.size() == nonce_.size())
     return fail(std::string("the broker's first SCRAM message is malformed"));
-  if (iterations < min_scram_iterations || iterations > max_iterations_of_a_stranger)
+  if (iterations < min_scram_iterations || iterations > max_accepted_iterations)
     return fail(fmt::format("the broker requested {} SCRAM iterations; the allowed range is {} to {}", iterations,
-                            min_scram_iterations, max_iterations_of_a_stranger));
+                            min_scram_iterations, max_accepted_iterations));
 
   const Digest digest = digest_of(mechanism_);
   const Bytes salted = salt_password(mechanism_, password_, *salt, iterations);
   const std::string without_proof = fmt::format("c={},r={}", to_base64(as_bytes(no_channel_binding)), nonce);
-  const std::string signed_text = fmt::format("{},{},{}", client_first_bare_, server_first, without_proof);
+  const std::string auth_message = fmt::format("{},{},{}", client_first_bare_, server_first, without_proof);
   const Bytes client_key = client_key_of(mechanism_, salted);
-  const Bytes proof = exclusive_or(client_key, hmac(digest, hash(digest, client_key), as_bytes(signed_text)));
-  server_signature_ = hmac(digest, hmac(digest, salted, as_bytes("Server Key")), as_bytes(signed_text));
-  return ClientStep{.answer = to_bytes(fmt::format("{},p={}", without_proof, to_base64(proof)))};
+  const Bytes proof = exclusive_or(client_key, hmac(digest, hash(digest, client_key), as_bytes(auth_message)));
+  server_signature_ = hmac(digest, hmac(digest, salted, as_bytes("Server Key")), as_bytes(auth_message));
+  return ClientStep{.response = to_bytes(fmt::format("{},p={}", without_proof, to_base64(proof)))};
 }
 
-result<ClientStep, std::string> ScramClient::check_final(std::string_view server_final) const {
+result<ClientStep, std::string> ScramClient::verify_server_final(std::string_view server_final) const {
   const auto attributes = split_attributes(server_final);
   if (attributes && attributes->front().name == 'e')
     return fail(fmt::format("the broker rejected the authentication: {}", attributes->front().value));

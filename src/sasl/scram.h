@@ -55,13 +55,13 @@ class ScramServer final : public ServerExchange {
   // To prevent user enumeration, an unknown user gets a salt derived from `decoy` and fails at the same step as a wrong
   // password. Users without stored keys also get derived salts.
   ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoy decoy);
-  [[nodiscard]] result<ServerStep, Failure> step(ByteView from_client) override;
+  [[nodiscard]] result<ServerStep, Failure> step(ByteView client_response) override;
   [[nodiscard]] bool may_block() const override { return user_ && !user_->password.empty(); }
 
  private:
-  [[nodiscard]] result<ServerStep, Failure> answer_first(std::string_view message);
-  [[nodiscard]] result<ServerStep, Failure> answer_final(std::string_view message);
-  [[nodiscard]] Failure failure(std::string why) const;
+  [[nodiscard]] result<ServerStep, Failure> handle_client_first(std::string_view message);
+  [[nodiscard]] result<ServerStep, Failure> handle_client_final(std::string_view message);
+  [[nodiscard]] Failure failure(std::string reason) const;
 
   ScramMechanism mechanism_;
   FindUser find_user_;
@@ -72,7 +72,7 @@ class ScramServer final : public ServerExchange {
   std::string client_first_bare_;
   std::string server_first_;
   std::string nonce_;
-  bool is_begun_ = false;
+  bool has_started_ = false;
 };
 
 class ScramClient final : public ClientExchange {
@@ -81,15 +81,15 @@ class ScramClient final : public ClientExchange {
   [[nodiscard]] result<ClientStep, std::string> step(ByteView challenge) override;
 
  private:
-  [[nodiscard]] result<ClientStep, std::string> answer_first(std::string_view server_first);
-  [[nodiscard]] result<ClientStep, std::string> check_final(std::string_view server_final) const;
+  [[nodiscard]] result<ClientStep, std::string> handle_server_first(std::string_view server_first);
+  [[nodiscard]] result<ClientStep, std::string> verify_server_final(std::string_view server_final) const;
 
   ScramMechanism mechanism_;
   std::string password_;
   std::string nonce_;
   std::string client_first_bare_;
   Bytes server_signature_;
-  enum class State : uint8_t { begins, awaits_first, awaits_final } state_ = State::begins;
+  enum class State : uint8_t { initial, awaiting_server_first, awaiting_server_final } state_ = State::initial;
 };
 
 }  // namespace moldau::sasl

@@ -20,7 +20,7 @@ class Backlog {
 
   // Reads up to the high watermark at the time of the call, so that a busy producer cannot delay due records
   // indefinitely.
-  [[nodiscard]] Attempt<> catch_up();
+  [[nodiscard]] AsyncResult<> catch_up();
   // Whether catch_up() has succeeded at least once.
   [[nodiscard]] bool is_loaded() const { return caught_up_ms_ >= 0; }
   // Considers only records that were due when catch_up() started, because records with earlier due times may have been
@@ -33,12 +33,14 @@ class Backlog {
     TransferBudget::Charge charge;
   };
   // Takes up to `max_count` due records. The caller must mark each one as done or undeliverable, or requeue it.
-  [[nodiscard]] Attempt<Batches> take_due(int64_t max_count);
+  [[nodiscard]] AsyncResult<Batches> take_due(int64_t max_count);
   // Rebuilds the single batch that contained these records, omitting any that are no longer readable.
-  [[nodiscard]] Attempt<Batches> rebuild(const delivery::OffsetSet& offsets);
-  void put_back(const delivery::OffsetSet& offsets) { unread_.add(offsets); }
-  void set_aside(delivery::OffsetRange offsets, std::string_view reason) { undeliverable_.add(offsets, reason); }
-  void retry_undeliverable() { put_back(std::exchange(undeliverable_, {}).offsets); }
+  [[nodiscard]] AsyncResult<Batches> rebuild(const delivery::OffsetSet& offsets);
+  void requeue(const delivery::OffsetSet& offsets) { unread_.add(offsets); }
+  void mark_undeliverable(delivery::OffsetRange offsets, std::string_view reason) {
+    undeliverable_.add(offsets, reason);
+  }
+  void retry_undeliverable() { requeue(std::exchange(undeliverable_, {}).offsets); }
   // Marks the records in this range as done, except for those in the intent. Returns the number of canceled records.
   int64_t cancel(delivery::OffsetRange offsets);
 
@@ -49,8 +51,8 @@ class Backlog {
   [[nodiscard]] int64_t count_due() const { return lanes_.count_due(source_.now_ms()) + building_count_; }
 
  private:
-  [[nodiscard]] Attempt<> read_chunk(delivery::OffsetSet::Cursor& wanted);
-  [[nodiscard]] Attempt<Batches> build(const delivery::OffsetSet& offsets, delivery::DueRecords& records);
+  [[nodiscard]] AsyncResult<> read_chunk(delivery::OffsetSet::Cursor& cursor);
+  [[nodiscard]] AsyncResult<Batches> build(const delivery::OffsetSet& offsets, delivery::DueRecords& records);
 
   Context& context_;
   Source& source_;
@@ -61,8 +63,8 @@ class Backlog {
   std::map<ProducerId, delivery::OffsetSet> undecided_;
   delivery::Undeliverable undeliverable_;
   delivery::OffsetSet unread_;
-  int64_t building_count_ = 0;     // records that take_due() is reading
-  int64_t count_at_once_ = 1'000;  // adapts to the record size
+  int64_t building_count_ = 0;            // records that take_due() is reading
+  int64_t max_records_per_take_ = 1'000;  // adapts to the record size
   size_t reported_bytes_ = 0;
   int64_t caught_up_ms_ = -1;
 };

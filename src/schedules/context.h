@@ -18,7 +18,7 @@ struct Failure {
   bool is_in_doubt = false;  // appends only: the batch may have been written, or may still be
 };
 template <class Value = void>
-using Attempt = runtime::task<result<Value, Failure>>;
+using AsyncResult = runtime::task<result<Value, Failure>>;
 
 // Limits the bytes of requests and responses that are in flight.
 class TransferBudget {
@@ -38,7 +38,7 @@ class TransferBudget {
   };
 
   // The caller must not hold a charge while waiting, or it could deadlock.
-  [[nodiscard]] runtime::task<void> wait_for_room() {
+  [[nodiscard]] runtime::task<void> wait_for_capacity() {
     while (used_bytes_ >= 8 << 20) co_await released_.wait();
   }
 
@@ -54,14 +54,14 @@ struct Context {
   coordinators::ShareCoordinators& shares;
   const coordinators::CreateTopic& create_topic;
   std::atomic<size_t>& waiting_bytes;  // total across all schedules on the node
-  runtime::Mutex reading{};            // held while decompressed records are in memory
+  runtime::Mutex read_mutex{};         // held while decompressed records are in memory
   TransferBudget transfers{};
   bool is_creating_journal = false;
 
   // Runs `work` off the shard if `is_expensive`, and inline otherwise.
   template <class Work>
-  [[nodiscard]] runtime::task<void> run(bool takes_long, Work work) const {
-    if (takes_long) return shard.replicas.environment.run_off_shard(std::move(work));
+  [[nodiscard]] runtime::task<void> run(bool is_expensive, Work work) const {
+    if (is_expensive) return shard.replicas.environment.run_off_shard(std::move(work));
     work();
     return runtime::ready();
   }

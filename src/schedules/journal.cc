@@ -19,7 +19,7 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr int64_t claim_part = 0;  // only ever has tombstones
-constexpr size_t head_bytes = 256;
+constexpr size_t max_head_bytes = 256;
 constexpr size_t max_part_bytes = 256 << 10;
 constexpr size_t max_part_ranges = max_part_bytes / 18;
 constexpr int32_t max_tombstones = 1'000;  // per batch
@@ -32,7 +32,7 @@ void Journal::add_done(const OffsetSet& offsets) {
   has_changes_ = has_changes_ || !offsets.empty();
 }
 
-TargetProgress& Journal::change_target() {
+TargetProgress& Journal::mutable_target() {
   has_changes_ = true;
   return head_.target;
 }
@@ -40,7 +40,7 @@ TargetProgress& Journal::change_target() {
 // --- writing ---
 
 // Resolves the journal partition and this leader's next sequence number in it.
-Attempt<> Journal::connect() {
+AsyncResult<> Journal::connect() {
   const metadata::Topic* topic = context_.shard.image->find_topic(protocol::schedule_state_topic);
   if (topic == nullptr || topic->partitions.empty()) {
     if (!source_.is_stopped() && !std::exchange(context_.is_creating_journal, true)) {
@@ -84,13 +84,13 @@ Bytes Journal::make_batch(int64_t part, std::optional<ByteView> value) {
 
 // A batch whose append failed may still be written, and a different batch with the same sequence number would then be
 // dropped as a duplicate. So the failed batch is retried first.
-Attempt<int64_t> Journal::append(Bytes batch) {
+AsyncResult<int64_t> Journal::append(Bytes batch) {
   while (true) {
     // The producer epoch alone is not a sufficient fence, because the journal partition expires the state of idle
     // producers.
     if (!source_.may_lead()) co_return fail(Failure{"this broker cannot confirm that it is still the leader"});
-    const bool is_repeated = !unconfirmed_.empty();
-    if (!is_repeated) unconfirmed_.swap(batch);
+    const bool is_retry = !unconfirmed_.empty();
+    if (!is_retry) unconfirmed_.swap(batch);
     auto offset = co_await client_->append(unconfirmed_, {source_.leader_epoch(), sequence_});
     if (!offset) {
       if (offset.error().code == ErrorCode::out_of_order_sequence_number) client_.reset();  // the journal lost entries
@@ -98,11 +98,11 @@ Attempt<int64_t> Journal::append(Bytes batch) {
     }
     sequence_ = protocol::advance_sequence(sequence_, protocol::read_batch_header(unconfirmed_).count);
     unconfirmed_ = Bytes();
-    if (!is_repeated) co_return offset;
+    if (!is_retry) co_return offset;
   }
 }
 
-Attempt<> Journal::write_head() {
+AsyncResult<> Journal::write_head() {
   head_.metadata_offset = context_.shard.image->offset.value();
   MOLDAU_CO_CHECK(co_await append(make_batch(head_part_, encode(head_))));
   co_return result<void, Failure>();
@@ -116,7 +116,7 @@ void Journal::begin_part() {
 
 // Writes the entire done set to new parts. The snapshot takes effect atomically when the last part is written with
 // first_part set; until then, readers ignore it.
-Attempt<> Journal::write_snapshot() {
+AsyncResult<> Journal::write_snapshot() {
   const int64_t first_part = head_part_ + 1;
   int64_t part = first_part;
   JournalValue value{.metadata_offset = context_.shard.image->offset.value(),
@@ -142,7 +142,7 @@ Attempt<> Journal::write_snapshot() {
   co_return result<void, Failure>();
 }
 
-Attempt<> Journal::commit() {
+AsyncResult<> Journal::commit() {
   // Cancellations are recorded only in the journal, so rewrite it if it was deleted.
   if (client_ && context_.shard.image->find_topic(client_->topic_id()) == nullptr) {
     log_warning("{}: {} was deleted; recreating it and writing a snapshot", source_.name(), client_->name());
@@ -151,10 +151,10 @@ Attempt<> Journal::commit() {
   }
   if (!has_changes_) co_return result<void, Failure>();
   MOLDAU_CO_CHECK(co_await connect());
-  if (parts_bytes_ > 2 * snapshot_bytes_ + 16 * head_bytes || head_.done.encoded().size() > max_part_bytes)
+  if (parts_bytes_ > 2 * snapshot_bytes_ + 16 * max_head_bytes || head_.done.encoded().size() > max_part_bytes)
     needs_snapshot_ = true;
   MOLDAU_CO_CHECK(co_await (needs_snapshot_ ? write_snapshot() : write_head()));
-  if (head_.done.encoded().size() > head_bytes) begin_part();
+  if (head_.done.encoded().size() > max_head_bytes) begin_part();
   has_changes_ = !obsolete_.empty();
   co_return result<void, Failure>();
 }
@@ -162,7 +162,7 @@ Attempt<> Journal::commit() {
 // --- reading ---
 
 // Garbage-collects the entries of deleted topics, which have no leader left to do so.
-void Journal::note_foreign_entry(const JournalKey& key, const protocol::Record& record) {
+void Journal::track_orphaned_entry(const JournalKey& key, const protocol::Record& record) {
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(key.topic_id) != nullptr) return;
   const auto value = record.value ? delivery::decode_journal_value(*record.value) : std::nullopt;
@@ -174,34 +174,34 @@ void Journal::note_foreign_entry(const JournalKey& key, const protocol::Record& 
 
 // Appends a claim record and reads the journal up to it. The claim carries our producer epoch and so fences previous
 // leaders; without it, they could still append entries after we have finished reading.
-Attempt<> Journal::read(TakeEntry take) {
+AsyncResult<> Journal::read(EntryCallback on_entry) {
   MOLDAU_CO_CHECK(co_await connect());
   MOLDAU_CO_TRY(const int64_t end, co_await (MOLDAU_MUTANT("former-schedule-leader-not-fenced")
                                                  ? client_->high_watermark()
                                                  : append(make_batch(claim_part, std::nullopt))));
-  bool is_understood = true;
-  const auto take_batch = [&](ByteView batch, int32_t leader_epoch) {
+  bool is_supported = true;
+  const auto on_batch = [&](ByteView batch, int32_t leader_epoch) {
     protocol::RecordIterator records(batch, 4 * max_part_bytes);
     for (auto record = records.next(); record && *record != nullptr; record = records.next()) {
       const auto key = delivery::decode_journal_key((*record)->key.value_or(ByteView()));
       if (key && key->topic_id != source_.topic_id()) {
-        note_foreign_entry(*key, **record);
+        track_orphaned_entry(*key, **record);
       } else if (leader_epoch >= 0) {
         auto value = (*record)->value ? delivery::decode_journal_value(*(*record)->value) : std::nullopt;
-        is_understood = is_understood && key && value.has_value() == (*record)->value.has_value();
-        if (key) take(key->part, std::move(value), leader_epoch);
+        is_supported = is_supported && key && value.has_value() == (*record)->value.has_value();
+        if (key) on_entry(key->part, std::move(value), leader_epoch);
       }
     }
     return runtime::ready();
   };
-  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.is_stopped(), take_batch));
-  if (!is_understood)
+  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.is_stopped(), on_batch));
+  if (!is_supported)
     co_return fail(
         Failure{fmt::format("{} contains entries written by a newer release. Upgrade this broker", client_->name())});
   co_return result<void, Failure>();
 }
 
-Attempt<> Journal::load() {
+AsyncResult<> Journal::load() {
   struct Part {
     OffsetSet done;
     int32_t leader_epoch;
@@ -209,16 +209,16 @@ Attempt<> Journal::load() {
   std::map<int64_t, Part> parts;
   JournalValue head{.first_part = claim_part + 1};
   int64_t head_part = claim_part;
-  const auto take = [&](int64_t part, std::optional<JournalValue> value, int32_t leader_epoch) {
+  const auto on_entry = [&](int64_t part, std::optional<JournalValue> value, int32_t leader_epoch) {
     parts.erase(part);
     if (!value) return;
-    source_.note_former_epoch(leader_epoch, value->epoch_start);
+    source_.record_previous_epoch(leader_epoch, value->epoch_start);
     parts[part] = {std::exchange(value->done, {}), leader_epoch};
     if (value->first_part > part) return;  // not the last part of a snapshot
     head = std::move(*value);
     head_part = part;
   };
-  MOLDAU_CO_CHECK(co_await read(take));
+  MOLDAU_CO_CHECK(co_await read(on_entry));
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(head.target.topic_id) == nullptr && image.offset.value() < head.metadata_offset)
     co_return fail(Failure{"this broker's metadata is older than the previous leader's"});
@@ -227,7 +227,7 @@ Attempt<> Journal::load() {
   for (const auto& [part, entry] : parts) {
     written_parts_.insert(part);
     if (part < head.first_part || part > head_part) continue;
-    done_.add(source_.surviving(entry.done, entry.leader_epoch));
+    done_.add(source_.surviving_offsets(entry.done, entry.leader_epoch));
     if (part < head_part) earlier_count += static_cast<uint64_t>(entry.done.count());
   }
   head_.target = std::move(head.target);
@@ -243,24 +243,24 @@ Attempt<> Journal::load() {
   co_return result<void, Failure>();
 }
 
-Attempt<int64_t> Journal::take_back(std::function<bool(const TargetProgress&)> is_lost) {
+AsyncResult<int64_t> Journal::roll_back(std::function<bool(const TargetProgress&)> is_lost) {
   MOLDAU_CO_CHECK(co_await commit());
   OffsetSet lost;
-  TargetProgress before;
+  TargetProgress previous;
   int64_t known_end = 0;
-  const auto take = [&](int64_t, std::optional<JournalValue> value, int32_t) {
+  const auto on_entry = [&](int64_t, std::optional<JournalValue> value, int32_t) {
     if (!value || value->target.topic_id != head_.target.topic_id) return;
     if (!is_lost(value->target)) {
       lost = {};
       known_end = value->target.delivered_end;
-    } else if (before.furthest_position() == value->target.position) {
-      lost.add(source_.surviving(before.intent, before.intent_leader_epoch));
+    } else if (previous.furthest_position() == value->target.position) {
+      lost.add(source_.surviving_offsets(previous.intent, previous.intent_leader_epoch));
     }
-    before = std::move(value->target);
+    previous = std::move(value->target);
   };
-  MOLDAU_CO_CHECK(co_await read(take));
+  MOLDAU_CO_CHECK(co_await read(on_entry));
   done_ = done_.without(lost);
-  change_target() = {.topic_id = head_.target.topic_id, .known_end = known_end};
+  mutable_target() = {.topic_id = head_.target.topic_id, .known_end = known_end};
   needs_snapshot_ = true;
   co_return lost.count();
 }

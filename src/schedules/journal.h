@@ -17,36 +17,36 @@ class Journal {
   Journal(Context& context, Source& source) : context_(context), source_(source) {}
 
   // Fences previous leaders and reads their entries. If some entries are missing, the progress in target() is reset.
-  [[nodiscard]] Attempt<> load();
+  [[nodiscard]] AsyncResult<> load();
   [[nodiscard]] bool is_loaded() const { return is_loaded_; }
 
   // The offsets that no longer need to be delivered.
   [[nodiscard]] const delivery::OffsetSet& done() const { return done_; }
   void add_done(const delivery::OffsetSet& offsets);
   [[nodiscard]] const delivery::TargetProgress& target() const { return head_.target; }
-  [[nodiscard]] delivery::TargetProgress& change_target();
+  [[nodiscard]] delivery::TargetProgress& mutable_target();
 
   [[nodiscard]] bool has_changes() const { return has_changes_; }
   // Returns once all changes are committed. A successful write also proves that no newer leader had claimed the journal
   // before the call.
-  [[nodiscard]] Attempt<> commit();
+  [[nodiscard]] AsyncResult<> commit();
 
   // Rolls back the most recent deliveries for whose resulting progress `is_lost` is true, provided that their entries
   // have not been compacted away. Returns the number of records that are no longer done.
-  [[nodiscard]] Attempt<int64_t> take_back(std::function<bool(const delivery::TargetProgress&)> is_lost);
+  [[nodiscard]] AsyncResult<int64_t> roll_back(std::function<bool(const delivery::TargetProgress&)> is_lost);
 
  private:
   // `value` is null for a tombstone.
-  using TakeEntry =
+  using EntryCallback =
       std::function<void(int64_t part, std::optional<delivery::JournalValue> value, int32_t leader_epoch)>;
-  [[nodiscard]] Attempt<> read(TakeEntry take);
-  void note_foreign_entry(const delivery::JournalKey& key, const protocol::Record& record);
-  [[nodiscard]] Attempt<> connect();
-  [[nodiscard]] Attempt<> write_snapshot();
-  [[nodiscard]] Attempt<> write_head();
+  [[nodiscard]] AsyncResult<> read(EntryCallback on_entry);
+  void track_orphaned_entry(const delivery::JournalKey& key, const protocol::Record& record);
+  [[nodiscard]] AsyncResult<> connect();
+  [[nodiscard]] AsyncResult<> write_snapshot();
+  [[nodiscard]] AsyncResult<> write_head();
   void begin_part();
   [[nodiscard]] Bytes make_batch(int64_t part, std::optional<ByteView> value);
-  [[nodiscard]] Attempt<int64_t> append(Bytes batch);
+  [[nodiscard]] AsyncResult<int64_t> append(Bytes batch);
 
   Context& context_;
   Source& source_;

@@ -9,23 +9,23 @@ namespace moldau::schedules {
 
 using protocol::ErrorCode;
 
-Pace::Pace(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end)
+Pacer::Pacer(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end)
     : context_(context),
       config_(config),
       partition_(partition),
       uncommitted_({std::max<int64_t>(delivered_end - config.max_ahead_records, 0), delivered_end}) {}
 
-int64_t Pace::known_room() const {
+int64_t Pacer::cached_capacity() const {
   return std::clamp<int64_t>(config_.max_ahead_records - uncommitted_.count() + acknowledged_, 0,
                              config_.max_ahead_records);
 }
 
-Failure Pace::failure(std::string_view reason) const {
+Failure Pacer::failure(std::string_view reason) const {
   return {fmt::format("cannot fetch the offsets of group {}: {}", config_.group, reason)};
 }
 
 // Returns the consumer group's committed offset, or -1 if there is none.
-Attempt<int64_t> Pace::committed_offset(Uuid topic_id) const {
+AsyncResult<int64_t> Pacer::committed_offset(Uuid topic_id) const {
   using Offsets = protocol::OffsetFetchResponse::OffsetFetchResponseGroup;
   const metadata::MetadataImagePtr image = context_.shard.image;
   if (image->find_topic(protocol::offsets_topic) == nullptr) co_return -1;
@@ -40,10 +40,10 @@ Attempt<int64_t> Pace::committed_offset(Uuid topic_id) const {
     auto response = co_await context_.groups.fetch_offsets({.group = std::move(group)});
     offsets = response ? std::get<Offsets>(std::move(*response)) : Offsets{.error_code = response.error()};
   } else {
-    auto response = co_await context_.peers.ask<protocol::OffsetFetchResponse>(coordinator->id, std::move(request));
+    auto response = co_await context_.peers.send<protocol::OffsetFetchResponse>(coordinator->id, std::move(request));
     if (!response) co_return fail(failure(response.error()));
     if (!response->groups.empty()) offsets = std::move(response->groups.front());
-    context_.peers.note_result(coordinator->id, offsets.error_code);
+    context_.peers.record_result(coordinator->id, offsets.error_code);
   }
   if (offsets.error_code != ErrorCode::none && offsets.error_code != ErrorCode::group_id_not_found)
     co_return fail(failure(protocol::error_name(offsets.error_code)));
@@ -51,13 +51,13 @@ Attempt<int64_t> Pace::committed_offset(Uuid topic_id) const {
   co_return has_offset ? offsets.topics[0].partitions[0].committed_offset : -1;
 }
 
-Attempt<int64_t> Pace::room(const PartitionClient& target) {
-  if (!is_full() || context_.shard.shard.now_us() < next_poll_us_) co_return known_room();
+AsyncResult<int64_t> Pacer::capacity(const PartitionClient& target) {
+  if (!is_full() || context_.shard.shard.now_us() < next_poll_us_) co_return cached_capacity();
   MOLDAU_CO_TRY(int64_t committed, co_await committed_offset(target.topic_id()));
   int64_t acknowledged = 0;
   if (committed < 0 && context_.shard.image->find_topic(protocol::share_group_state_topic) != nullptr) {
-    const share::StateAnswer summary =
-        co_await context_.shares.ask(share::SummarizeState{{config_.group, target.topic_id(), partition_}});
+    const share::StateResult summary =
+        co_await context_.shares.send(share::SummarizeState{{config_.group, target.topic_id(), partition_}});
     if (summary.error != ErrorCode::none) co_return fail(failure(protocol::error_name(summary.error)));
     committed = summary.state.start_offset;
     acknowledged = std::max(summary.state.delivery_complete_count, 0);
@@ -67,7 +67,7 @@ Attempt<int64_t> Pace::room(const PartitionClient& target) {
   acknowledged_ = std::min(acknowledged, uncommitted_.count());
   poll_interval_ms_ = is_full() ? std::min<int64_t>(poll_interval_ms_ * 5 / 4 + 2, 250) : 0;
   next_poll_us_ = context_.shard.shard.now_us() + poll_interval_ms_ * 1000;
-  co_return known_room();
+  co_return cached_capacity();
 }
 
 }  // namespace moldau::schedules

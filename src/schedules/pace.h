@@ -9,23 +9,23 @@
 
 namespace moldau::schedules {
 
-class Pace {
+class Pacer {
  public:
   // `delivered_end` is the end offset of the last delivered batch in the target. The records before it are assumed to
   // be deliveries too.
-  Pace(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end);
+  Pacer(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end);
 
   // Offsets in the target.
   void add_delivered(delivery::OffsetRange offsets) { uncommitted_.add(offsets); }
   // Returns how many more records may be delivered. If the window is full, it polls the group's coordinator, but not
   // before next_poll_us().
-  [[nodiscard]] Attempt<int64_t> room(const PartitionClient& target);
-  [[nodiscard]] bool is_full() const { return known_room() == 0; }
+  [[nodiscard]] AsyncResult<int64_t> capacity(const PartitionClient& target);
+  [[nodiscard]] bool is_full() const { return cached_capacity() == 0; }
   [[nodiscard]] int64_t next_poll_us() const { return next_poll_us_; }
 
  private:
-  [[nodiscard]] int64_t known_room() const;
-  [[nodiscard]] Attempt<int64_t> committed_offset(Uuid topic_id) const;
+  [[nodiscard]] int64_t cached_capacity() const;
+  [[nodiscard]] AsyncResult<int64_t> committed_offset(Uuid topic_id) const;
   [[nodiscard]] Failure failure(std::string_view reason) const;
 
   Context& context_;

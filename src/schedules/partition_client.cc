@@ -33,7 +33,7 @@ const Entry* only_entry(const std::vector<Topic>& topics, std::vector<Entry> Top
 
 }  // namespace
 
-bool is_rejection_of_records(ErrorCode code) {
+bool is_record_error(ErrorCode code) {
   return code == ErrorCode::message_too_large || code == ErrorCode::record_list_too_large ||
          code == ErrorCode::invalid_record;
 }
@@ -47,7 +47,7 @@ Failure PartitionClient::failure(ErrorCode code, std::string_view detail) const 
   if (detail.ends_with('.')) detail.remove_suffix(1);
   return {.message = fmt::format("{}: {} ({})", name(), protocol::error_name(code), detail),
           .code = code,
-          .is_in_doubt = !is_rejection_of_records(code) && !is_denied && code != ErrorCode::not_enough_replicas &&
+          .is_in_doubt = !is_record_error(code) && !is_denied && code != ErrorCode::not_enough_replicas &&
                          code != ErrorCode::invalid_timestamp};
 }
 
@@ -59,35 +59,36 @@ int32_t PartitionClient::leader() const {
 
 // Runs `work` on the partition's owning shard.
 template <class Value, class Work>
-Attempt<Value> PartitionClient::at_local_leader(Work work) const {
-  replicas::ReplicaShard& home = context_->shard.replicas.home_of(topic_id_, partition_);
-  co_return co_await runtime::call_on(home.shard, [&]() -> Attempt<Value> {
-    Partition* const partition = home.find(topic_id_, partition_);
+AsyncResult<Value> PartitionClient::on_local_leader(Work work) const {
+  replicas::ReplicaShard& owner = context_->shard.replicas.shard_of(topic_id_, partition_);
+  co_return co_await runtime::call_on(owner.shard, [&]() -> AsyncResult<Value> {
+    Partition* const partition = owner.find(topic_id_, partition_);
     if (partition != nullptr && partition->may_serve_as_leader() && !partition->log().is_offline())
       return work(*partition);
     return runtime::ready(result<Value, Failure>(fail(Failure{name() + " is not online on this broker"})));
   });
 }
 
-Attempt<int64_t> PartitionClient::append_locally(Partition& partition, MutableByteView batch) const {
+AsyncResult<int64_t> PartitionClient::append_locally(Partition& partition, MutableByteView batch) const {
   const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{append_timeout_ms} * 1000;
   const auto appended = co_await partition.append(batch, {.produce_version = 12, .deadline_us = deadline_us});
   if (appended.error != ErrorCode::none) co_return fail(failure(appended.error, appended.message));
   co_return appended.base_offset;
 }
 
-Attempt<int64_t> PartitionClient::list_offset_locally(Partition& partition, int64_t timestamp) const {
+AsyncResult<int64_t> PartitionClient::list_offset_locally(Partition& partition, int64_t timestamp) const {
   if (timestamp == storage::earliest_timestamp) co_return partition.log().log_start_offset().value();
   if (!partition.knows_high_watermark()) co_return fail(failure(ErrorCode::offset_not_available));
   co_return partition.log().high_watermark().value();
 }
 
-Attempt<PartitionClient::Fetched> PartitionClient::fetch_locally(Partition& partition, int64_t offset) const {
-  const std::shared_ptr<Partition> held = partition.shared_from_this();
+AsyncResult<PartitionClient::FetchedRecords> PartitionClient::fetch_locally(Partition& partition,
+                                                                            int64_t offset) const {
+  const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
   const int64_t high_watermark = partition.log().high_watermark().value();
-  const auto read = co_await partition.read(Offset(offset), {.max_bytes = fetch_bytes, .at_least_one = true});
+  const auto read = co_await partition.read(Offset(offset), {.max_bytes = fetch_bytes, .min_one_batch = true});
   if (read.error != ErrorCode::none) co_return fail(failure(partition.error_for_consumer(read.error)));
-  Fetched fetched{Bytes(read.size_bytes), high_watermark};
+  FetchedRecords fetched{Bytes(read.size_bytes), high_watermark};
   if (read.size_bytes > 0 && (co_await read.file->read_at(read.position, fetched.records)) != read.size_bytes)
     co_return fail(failure(ErrorCode::kafka_storage_error));
   co_return fetched;
@@ -95,37 +96,38 @@ Attempt<PartitionClient::Fetched> PartitionClient::fetch_locally(Partition& part
 
 // Fails unless `select` finds the partition's entry in the response, without an error.
 template <class Response, class Select>
-Attempt<client::Reply<Response>> PartitionClient::request(client::AnyRequest message, Select select) const {
+AsyncResult<client::DecodedResponse<Response>> PartitionClient::request(client::AnyRequest message,
+                                                                        Select select) const {
   const int32_t broker = leader();
   if (broker == metadata::no_leader) co_return fail(Failure{fmt::format("{} has no leader", name())});
   const auto connection = co_await context_->peers.connect(broker);
   if (!connection)
     co_return fail(Failure{fmt::format("cannot connect to the leader of {}: {}", name(), connection.error())});
-  auto reply = co_await (*connection)->template call<Response>(std::move(message));
-  if (!reply) co_return fail(failure(ErrorCode::network_exception, reply.error().message));
-  const auto* entry = select(reply->message);
+  auto wire_response = co_await (*connection)->template call<Response>(std::move(message));
+  if (!wire_response) co_return fail(failure(ErrorCode::network_exception, wire_response.error().message));
+  const auto* entry = select(wire_response->message);
   if (entry == nullptr)
     co_return fail(failure(ErrorCode::unknown_server_error, "the partition is missing from the response"));
   // Followers also serve these requests, so success does not prove that we are connected to the right broker.
   if (entry->error_code != ErrorCode::none ||
       !(std::same_as<Response, protocol::DescribeProducersResponse> || std::same_as<Response, protocol::FetchResponse>))
-    context_->peers.note_result(broker, entry->error_code);
-  if (entry->error_code == ErrorCode::none) co_return std::move(*reply);
+    context_->peers.record_result(broker, entry->error_code);
+  if (entry->error_code == ErrorCode::none) co_return std::move(*wire_response);
   if constexpr (requires { entry->error_message; })
     co_return fail(failure(entry->error_code, entry->error_message.value_or("")));
   else
     co_return fail(failure(entry->error_code));
 }
 
-Attempt<int64_t> PartitionClient::append(Bytes batch, ProducerPosition at) const {
-  return append(std::move(batch), producer_.id(at.leader_epoch), delivery::ScheduleProducer::epoch(at.leader_epoch),
-                at.sequence);
+AsyncResult<int64_t> PartitionClient::append(Bytes batch, ProducerPosition producer_position) const {
+  return append(std::move(batch), producer_.id(producer_position.leader_epoch),
+                delivery::ScheduleProducer::epoch(producer_position.leader_epoch), producer_position.sequence);
 }
 
-Attempt<int64_t> PartitionClient::append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const {
+AsyncResult<int64_t> PartitionClient::append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const {
   protocol::patch_producer(batch, id, epoch, sequence);
   if (is_local())
-    co_return co_await at_local_leader<int64_t>([&](Partition& partition) { return append_locally(partition, batch); });
+    co_return co_await on_local_leader<int64_t>([&](Partition& partition) { return append_locally(partition, batch); });
   using Response = protocol::ProduceResponse;
   protocol::ProduceRequest produce{.acks = -1, .timeout_ms = append_timeout_ms};
   produce.topic_data.push_back({.name = topic_,
@@ -134,25 +136,26 @@ Attempt<int64_t> PartitionClient::append(Bytes batch, ProducerId id, ProducerEpo
   const auto select = [](const Response& response) {
     return only_entry(response.responses, &Response::TopicProduceResponse::partition_responses);
   };
-  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(produce), select));
-  co_return select(reply.message)->base_offset;
+  MOLDAU_CO_TRY(const auto wire_response, co_await request<Response>(std::move(produce), select));
+  co_return select(wire_response.message)->base_offset;
 }
 
-Attempt<std::optional<ProducerPosition>> PartitionClient::position() const {
+AsyncResult<std::optional<ProducerPosition>> PartitionClient::position() const {
   std::optional<ProducerPosition> latest;
-  const auto take = [&](ProducerId id, ProducerEpoch epoch, int32_t last_sequence) {
+  const auto update_latest = [&](ProducerId id, ProducerEpoch epoch, int32_t last_sequence) {
     if (const int32_t leader_epoch = producer_.leader_epoch(id, epoch);
         leader_epoch > (latest ? latest->leader_epoch : -1))
       latest = {leader_epoch, last_sequence < 0 ? 0 : protocol::advance_sequence(last_sequence, 1)};
   };
   if (is_local()) {
-    const auto describe = [&](Partition& partition) -> Attempt<> {
-      const auto& all = partition.log().producers().producers();
-      for (auto at = all.lower_bound(producer_.id(0)); at != all.end() && at->first < producer_.id(INT32_MAX); ++at)
-        take(at->first, at->second.epoch, at->second.last_sequence());
+    const auto describe = [&](Partition& partition) -> AsyncResult<> {
+      const auto& producer_states = partition.log().producers().producers();
+      for (auto it = producer_states.lower_bound(producer_.id(0));
+           it != producer_states.end() && it->first < producer_.id(INT32_MAX); ++it)
+        update_latest(it->first, it->second.epoch, it->second.last_sequence());
       return runtime::ready(result<void, Failure>());
     };
-    MOLDAU_CO_CHECK(co_await at_local_leader<void>(describe));
+    MOLDAU_CO_CHECK(co_await on_local_leader<void>(describe));
     co_return latest;
   }
   using Response = protocol::DescribeProducersResponse;
@@ -161,16 +164,16 @@ Attempt<std::optional<ProducerPosition>> PartitionClient::position() const {
   const auto select = [](const Response& response) {
     return only_entry(response.topics, &Response::TopicResponse::partitions);
   };
-  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(describe), select));
-  for (const auto& active : select(reply.message)->active_producers)
-    take(ProducerId(active.producer_id), ProducerEpoch(static_cast<int16_t>(active.producer_epoch)),
-         active.last_sequence);
+  MOLDAU_CO_TRY(const auto wire_response, co_await request<Response>(std::move(describe), select));
+  for (const auto& active : select(wire_response.message)->active_producers)
+    update_latest(ProducerId(active.producer_id), ProducerEpoch(static_cast<int16_t>(active.producer_epoch)),
+                  active.last_sequence);
   co_return latest;
 }
 
-Attempt<int64_t> PartitionClient::list_offset(int64_t timestamp) const {
+AsyncResult<int64_t> PartitionClient::list_offset(int64_t timestamp) const {
   if (is_local())
-    co_return co_await at_local_leader<int64_t>(
+    co_return co_await on_local_leader<int64_t>(
         [&](Partition& partition) { return list_offset_locally(partition, timestamp); });
   using Response = protocol::ListOffsetsResponse;
   protocol::ListOffsetsRequest list{.replica_id = -1};
@@ -178,13 +181,14 @@ Attempt<int64_t> PartitionClient::list_offset(int64_t timestamp) const {
   const auto select = [](const Response& response) {
     return only_entry(response.topics, &Response::ListOffsetsTopicResponse::partitions);
   };
-  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(list), select));
-  co_return select(reply.message)->offset;
+  MOLDAU_CO_TRY(const auto wire_response, co_await request<Response>(std::move(list), select));
+  co_return select(wire_response.message)->offset;
 }
 
-Attempt<PartitionClient::Fetched> PartitionClient::fetch(int64_t offset) const {
+AsyncResult<PartitionClient::FetchedRecords> PartitionClient::fetch(int64_t offset) const {
   if (is_local())
-    co_return co_await at_local_leader<Fetched>([&](Partition& partition) { return fetch_locally(partition, offset); });
+    co_return co_await on_local_leader<FetchedRecords>(
+        [&](Partition& partition) { return fetch_locally(partition, offset); });
   using Response = protocol::FetchResponse;
   protocol::FetchRequest fetch{.max_bytes = fetch_bytes};
   fetch.topics.push_back(
@@ -194,17 +198,17 @@ Attempt<PartitionClient::Fetched> PartitionClient::fetch(int64_t offset) const {
   const auto select = [](const Response& response) {
     return only_entry(response.responses, &Response::FetchableTopicResponse::partitions);
   };
-  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(fetch), select));
-  const ByteView records = select(reply.message)->records.bytes;
-  if (records.empty() && reply.message.throttle_time_ms > 0)
+  MOLDAU_CO_TRY(const auto wire_response, co_await request<Response>(std::move(fetch), select));
+  const ByteView records = select(wire_response.message)->records.bytes;
+  if (records.empty() && wire_response.message.throttle_time_ms > 0)
     co_return fail(failure(ErrorCode::throttling_quota_exceeded));
-  co_return Fetched{Bytes(records.begin(), records.end()), select(reply.message)->high_watermark};
+  co_return FetchedRecords{Bytes(records.begin(), records.end()), select(wire_response.message)->high_watermark};
 }
 
-Attempt<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stopped, TakeBatch take) const {
+AsyncResult<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stopped, BatchCallback on_batch) const {
   MOLDAU_CO_TRY(const int64_t log_start, co_await log_start_offset());
   for (from = std::max(from, log_start); from < end; co_await runtime::yield()) {
-    co_await context_->transfers.wait_for_room();
+    co_await context_->transfers.wait_for_capacity();
     if (is_stopped) co_return fail(failure(ErrorCode::not_leader_or_follower));
     const TransferBudget::Charge charge(context_->transfers, fetch_bytes);
     const auto fetched = co_await fetch(from);
@@ -214,10 +218,10 @@ Attempt<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stoppe
     if (!fetched) continue;
     protocol::BatchCursor batches(fetched->records);
     auto batch = batches.next();
-    for (; batch && *batch && protocol::is_crc_right_in_any_magic((*batch)->bytes); batch = batches.next()) {
-      const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+    for (; batch && *batch && protocol::is_crc_valid_any_magic((*batch)->bytes); batch = batches.next()) {
+      const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);
       if (header.magic == 2 && !header.is_control() && header.base_offset.value() < end)
-        co_await take((*batch)->bytes, producer_.leader_epoch(header.producer_id, header.producer_epoch));
+        co_await on_batch((*batch)->bytes, producer_.leader_epoch(header.producer_id, header.producer_epoch));
       from = std::max(from, header.next_offset().value());
     }
     // The leader has not detected the corruption yet, so it has not attempted a repair.

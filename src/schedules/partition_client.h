@@ -22,38 +22,38 @@ class PartitionClient {
 
   // Sets the batch's producer id, epoch and sequence, and appends it with acks=all. Returns its base offset, even for a
   // duplicate.
-  [[nodiscard]] Attempt<int64_t> append(Bytes batch, delivery::ProducerPosition at) const;
-  [[nodiscard]] Attempt<int64_t> append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const;
+  [[nodiscard]] AsyncResult<int64_t> append(Bytes batch, delivery::ProducerPosition producer_position) const;
+  [[nodiscard]] AsyncResult<int64_t> append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const;
   // Returns the position after the producer's last batch, committed or not. Null if the leader has no state for the
   // producer.
-  [[nodiscard]] Attempt<std::optional<delivery::ProducerPosition>> position() const;
-  [[nodiscard]] Attempt<int64_t> log_start_offset() const { return list_offset(storage::earliest_timestamp); }
-  [[nodiscard]] Attempt<int64_t> high_watermark() const { return list_offset(storage::latest_timestamp); }
+  [[nodiscard]] AsyncResult<std::optional<delivery::ProducerPosition>> position() const;
+  [[nodiscard]] AsyncResult<int64_t> log_start_offset() const { return list_offset(storage::earliest_timestamp); }
+  [[nodiscard]] AsyncResult<int64_t> high_watermark() const { return list_offset(storage::latest_timestamp); }
 
   // `leader_epoch` is the schedule partition's leader epoch when the batch was written, or -1 for another producer's
   // batch.
-  using TakeBatch = std::function<runtime::task<void>(ByteView batch, int32_t leader_epoch)>;
+  using BatchCallback = std::function<runtime::task<void>(ByteView batch, int32_t leader_epoch)>;
   // Reads the v2 batches from `from` (or the log start offset, if higher) up to `end`, which must not exceed the high
   // watermark. Skips irreparably corrupt ranges. Fails once `is_stopped` is set.
-  [[nodiscard]] Attempt<> scan(int64_t from, int64_t end, const bool& is_stopped, TakeBatch take) const;
+  [[nodiscard]] AsyncResult<> scan(int64_t from, int64_t end, const bool& is_stopped, BatchCallback on_batch) const;
 
  private:
-  struct Fetched {
+  struct FetchedRecords {
     Bytes records;
     int64_t high_watermark = 0;
   };
-  [[nodiscard]] Attempt<Fetched> fetch(int64_t offset) const;
-  [[nodiscard]] Attempt<int64_t> list_offset(int64_t timestamp) const;
+  [[nodiscard]] AsyncResult<FetchedRecords> fetch(int64_t offset) const;
+  [[nodiscard]] AsyncResult<int64_t> list_offset(int64_t timestamp) const;
 
   [[nodiscard]] int32_t leader() const;
   [[nodiscard]] bool is_local() const { return leader() == context_->shard.replicas.config.node_id.value(); }
   template <class Value, class Work>
-  [[nodiscard]] Attempt<Value> at_local_leader(Work work) const;
-  [[nodiscard]] Attempt<int64_t> append_locally(replicas::Partition& partition, MutableByteView batch) const;
-  [[nodiscard]] Attempt<int64_t> list_offset_locally(replicas::Partition& partition, int64_t timestamp) const;
-  [[nodiscard]] Attempt<Fetched> fetch_locally(replicas::Partition& partition, int64_t offset) const;
+  [[nodiscard]] AsyncResult<Value> on_local_leader(Work work) const;
+  [[nodiscard]] AsyncResult<int64_t> append_locally(replicas::Partition& partition, MutableByteView batch) const;
+  [[nodiscard]] AsyncResult<int64_t> list_offset_locally(replicas::Partition& partition, int64_t timestamp) const;
+  [[nodiscard]] AsyncResult<FetchedRecords> fetch_locally(replicas::Partition& partition, int64_t offset) const;
   template <class Response, class Select>
-  [[nodiscard]] Attempt<client::Reply<Response>> request(client::AnyRequest message, Select select) const;
+  [[nodiscard]] AsyncResult<client::DecodedResponse<Response>> request(client::AnyRequest message, Select select) const;
   [[nodiscard]] Failure failure(protocol::ErrorCode code, std::string_view detail = "") const;
 
   Context* context_;
@@ -64,6 +64,6 @@ class PartitionClient {
 };
 
 // Whether the error is caused by the batch's records, so that retrying the same batch cannot succeed.
-[[nodiscard]] bool is_rejection_of_records(protocol::ErrorCode code);
+[[nodiscard]] bool is_record_error(protocol::ErrorCode code);
 
 }  // namespace moldau::schedules

@@ -29,20 +29,20 @@ task<void> Schedule::run() {
   while (!source_.is_stopped()) {
     watch_ = std::make_shared<replicas::FetchWatch>(context_.shard.shard);
     source_.partition().add_watch(watch_, false);
-    const int64_t began_us = now_us();
+    const int64_t start_us = now_us();
     const auto outcome = co_await step();
     if (source_.is_stopped()) break;
     report(outcome);
     if (!outcome) {
-      (void)co_await woken_.wait_until(now_us() + std::clamp(now_us() - *failing_since_us_, linger_us, max_sleep_us));
+      (void)co_await wakeup_.wait_until(now_us() + std::clamp(now_us() - *failing_since_us_, linger_us, max_sleep_us));
     } else if (backlog_->has_due() && next_step_us() <= now_us()) {
       co_await runtime::yield();
     } else {
       const int64_t next_us = next_step_us();
-      (void)co_await woken_.wait_until(began_us + linger_us);
+      (void)co_await wakeup_.wait_until(start_us + linger_us);
       if (next_us > now_us()) co_await watch_->wait_until(next_us);
     }
-    watch_->abandon();
+    watch_->cancel();
   }
 }
 
@@ -50,14 +50,14 @@ int64_t Schedule::next_step_us() const {
   int64_t next_us = now_us() + max_sleep_us;
   if (journal_.has_changes()) next_us = std::min(next_us, next_commit_us_);
   if (const auto due_ms = backlog_->lanes().next_due_ms()) {
-    const int64_t room_us = pace_ && pace_->is_full() ? pace_->next_poll_us() : 0;
-    next_us = std::min(next_us, std::max(room_us, now_us() + (*due_ms - source_.now_ms()) * 1000));
+    const int64_t poll_us = pacer_ && pacer_->is_full() ? pacer_->next_poll_us() : 0;
+    next_us = std::min(next_us, std::max(poll_us, now_us() + (*due_ms - source_.now_ms()) * 1000));
   }
   return next_us;
 }
 
 void Schedule::wake() {
-  woken_.notify_all();
+  wakeup_.notify_all();
   if (watch_) watch_->fire();
 }
 
@@ -68,27 +68,27 @@ task<void> Schedule::stop() {
 
 // --- settings ---
 
-const Schedule::Settings& Schedule::newest_settings() {
+const Schedule::Settings& Schedule::latest_settings() {
   const metadata::MetadataImage& image = *context_.shard.image;
-  if (std::exchange(newest_settings_offset_, image.offset) == image.offset) return newest_settings_;
+  if (std::exchange(latest_settings_offset_, image.offset) == image.offset) return latest_settings_;
   const std::string& topic = partition().topic();
-  Settings& next = newest_settings_ = {.config = replicas::topic_config(context_.shard, image, topic).schedule};
+  Settings& next = latest_settings_ = {.config = replicas::topic_config(context_.shard, image, topic).schedule};
   next.options = {.delay_ms = next.config.delay_ms,
                   .priorities = next.config.priorities,
                   .batch_memory_bytes = context_.shard.replicas.environment.memory_plan().max_batch_bytes};
   const metadata::Topic* target = image.find_topic(next.config.target);
   if (next.config.target.empty() || protocol::is_internal_topic(next.config.target)) {
-    next.obstacle = fmt::format(
+    next.target_error = fmt::format(
         "the schedule topic has no moldau.schedule.target: it was removed, or Apache Kafka has dropped it. "
         "Set it again, in one command with its other moldau.schedule.* settings: moldau topic alter {} --deliver-to "
         "TARGET",
         topic);
   } else if (target == nullptr) {
-    next.obstacle = fmt::format(
+    next.target_error = fmt::format(
         "the target {} does not exist. Create it, or choose another: moldau topic alter {} --deliver-to TARGET",
         next.config.target, topic);
   } else if (target->find(source_.index()) == nullptr) {
-    next.obstacle =
+    next.target_error =
         fmt::format("the target {} has no partition {}. Add partitions to it", target->name, source_.index());
   } else {
     next.target.emplace(context_, source_.producer(), *target, source_.index());
@@ -103,16 +103,16 @@ const Schedule::Settings& Schedule::newest_settings() {
 }
 
 void Schedule::apply_settings() {
-  const Settings& next = newest_settings();
-  const auto target_id = [](const Settings& of) { return of.target ? of.target->topic_id() : Uuid(); };
-  const bool is_other_target = target_id(next) != target_id(settings_);
-  const auto lanes = [](const delivery::DeliveryOptions& of) {
-    return std::tuple(of.delay_ms, of.priorities, of.needs_keys);
+  const Settings& next = latest_settings();
+  const auto target_id = [](const Settings& value) { return value.target ? value.target->topic_id() : Uuid(); };
+  const bool target_changed = target_id(next) != target_id(settings_);
+  const auto lanes = [](const delivery::DeliveryOptions& value) {
+    return std::tuple(value.delay_ms, value.priorities, value.needs_keys);
   };
   if (lanes(next.options) != lanes(settings_.options) && !MOLDAU_MUTANT("changed-delay-forgotten")) backlog_.reset();
-  if (is_other_target || next.config != settings_.config) pace_.reset();
-  if (is_other_target || next.target_config != settings_.target_config) next_retry_us_ = 0;
-  if (is_other_target || next.target_leader_epoch != settings_.target_leader_epoch) next_recovery_us_ = 0;
+  if (target_changed || next.config != settings_.config) pacer_.reset();
+  if (target_changed || next.target_config != settings_.target_config) next_retry_us_ = 0;
+  if (target_changed || next.target_leader_epoch != settings_.target_leader_epoch) next_recovery_us_ = 0;
   settings_ = next;
 }
 
@@ -122,7 +122,7 @@ protocol::RecordsCheck Schedule::records_check() {
       return fail(protocol::BatchRejection{ErrorCode::not_enough_replicas,  // retriable in all clients
                                            "this broker's memory budget for waiting records is exhausted"});
     };
-  delivery::DeliveryOptions options = newest_settings().options;
+  delivery::DeliveryOptions options = latest_settings().options;
   // Any future leader must be able to read the batch.
   options.batch_memory_bytes = runtime::MemoryPlan::min_batch_bytes;
   return [options](ByteView batch) { return delivery::check_deliverable(batch, options); };
@@ -130,8 +130,8 @@ protocol::RecordsCheck Schedule::records_check() {
 
 // --- delivery ---
 
-Attempt<> Schedule::step() {
-  const runtime::Mutex::Held turn = co_await stepping_.lock();
+AsyncResult<> Schedule::step() {
+  const runtime::Mutex::Guard guard = co_await step_mutex_.lock();
   MOLDAU_CO_CHECK(co_await load());
   // Catch up even if recovery fails, so that waiting records are still counted.
   const auto recovered = co_await recover();
@@ -146,7 +146,7 @@ Attempt<> Schedule::step() {
   co_return result<void, Failure>();
 }
 
-Attempt<> Schedule::load() {
+AsyncResult<> Schedule::load() {
   if (!journal_.is_loaded()) {
     // The previous leader may have delivered everything up to its high watermark, so ours must have caught up first.
     if (!partition().knows_high_watermark())
@@ -157,26 +157,27 @@ Attempt<> Schedule::load() {
   co_return result<void, Failure>();
 }
 
-Attempt<> Schedule::catch_up() {
+AsyncResult<> Schedule::catch_up() {
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
-  const size_t damaged = !source_.is_stopped() && source_.log().has_damage() ? source_.log().quarantined().size() : 0;
-  if (std::exchange(damaged_ranges_, damaged) > damaged || now_us() >= next_retry_us_) {
+  const size_t corrupt_ranges =
+      !source_.is_stopped() && source_.log().has_corruption() ? source_.log().quarantined().size() : 0;
+  if (std::exchange(corrupt_ranges_, corrupt_ranges) > corrupt_ranges || now_us() >= next_retry_us_) {
     backlog_->retry_undeliverable();
     next_retry_us_ = now_us() + retry_interval_us;
   }
   return backlog_->catch_up();
 }
 
-Attempt<> Schedule::deliver_due() {
+AsyncResult<> Schedule::deliver_due() {
   result<void, Failure> outcome;
   if (!backlog_->has_due()) co_return outcome;
-  int64_t room = INT64_MAX;
+  int64_t capacity = INT64_MAX;
   if (!settings_.config.group.empty()) {
-    if (!pace_) pace_.emplace(context_, settings_.config, source_.index(), journal_.target().delivered_end);
-    MOLDAU_CO_TRY(room, co_await pace_->room(*settings_.target));
-    if (room == 0) co_return outcome;
+    if (!pacer_) pacer_.emplace(context_, settings_.config, source_.index(), journal_.target().delivered_end);
+    MOLDAU_CO_TRY(capacity, co_await pacer_->capacity(*settings_.target));
+    if (capacity == 0) co_return outcome;
   }
-  MOLDAU_CO_TRY(Backlog::Batches batches, co_await backlog_->take_due(std::min(room, max_round_records_)));
+  MOLDAU_CO_TRY(Backlog::Batches batches, co_await backlog_->take_due(std::min(capacity, max_round_records_)));
   expired_count_ += batches.expired;
   max_round_records_ = std::min<int64_t>(2 * max_round_records_, INT32_MAX);
   for (const delivery::DueBatch& batch : batches.all) taken_count_ += batch.offsets.count();
@@ -185,22 +186,22 @@ Attempt<> Schedule::deliver_due() {
     if (outcome)
       outcome = co_await deliver(batch);
     else
-      backlog_->put_back(batch.offsets);
+      backlog_->requeue(batch.offsets);
   }
   if (outcome) co_return outcome;
   // Release our transfer budget first: the holder of the read mutex may be waiting for it, and catch_up() would
   // deadlock.
   if (!MOLDAU_MUTANT("failed-batches-keep-their-room")) (void)Backlog::Batches(std::move(batches));
   MOLDAU_CO_CHECK(co_await backlog_->catch_up());
-  co_return is_rejection_of_records(outcome.error().code) ? result<void, Failure>() : outcome;
+  co_return is_record_error(outcome.error().code) ? result<void, Failure>() : outcome;
 }
 
-Attempt<> Schedule::deliver(delivery::DueBatch& batch) {
+AsyncResult<> Schedule::deliver(delivery::DueBatch& batch) {
   MOLDAU_ASSERT(journal_.target().intent.empty() && journal_.target().topic_id == settings_.target->topic_id());
   // Commit the intent before sending the batch. After a failover, the next leader can then resend the same records with
   // the same producer epoch and sequence, and the target deduplicates them (KIP-98).
-  journal_.change_target().intent = batch.offsets;
-  journal_.change_target().intent_leader_epoch = source_.leader_epoch();
+  journal_.mutable_target().intent = batch.offsets;
+  journal_.mutable_target().intent_leader_epoch = source_.leader_epoch();
   if (!MOLDAU_MUTANT("delivery-not-announced"))
     if (const auto committed = co_await journal_.commit(); !committed) {
       drop_intent();
@@ -213,10 +214,9 @@ Attempt<> Schedule::deliver(delivery::DueBatch& batch) {
   } else if (offset.error().is_in_doubt) {
     next_recovery_us_ = 0;
     co_return fail(std::move(offset.error()));
-  } else if (const bool is_rejected = is_rejection_of_records(offset.error().code);
-             is_rejected && batch.offsets.count() == 1) {
-    journal_.change_target().intent = {};
-    backlog_->set_aside(*batch.offsets.ranges(), offset.error().message);
+  } else if (const bool is_rejected = is_record_error(offset.error().code); is_rejected && batch.offsets.count() == 1) {
+    journal_.mutable_target().intent = {};
+    backlog_->mark_undeliverable(*batch.offsets.ranges(), offset.error().message);
   } else {
     if (is_rejected) max_round_records_ = std::max<int64_t>(batch.offsets.count() / 4, 1);
     drop_intent();
@@ -227,28 +227,28 @@ Attempt<> Schedule::deliver(delivery::DueBatch& batch) {
 
 // `base_offset` is the base offset of the intent's batch in the target, or -1 if unknown.
 void Schedule::complete_intent(int64_t base_offset) {
-  delivery::TargetProgress& progress = journal_.change_target();
+  delivery::TargetProgress& progress = journal_.mutable_target();
   const int64_t count = progress.intent.count();
   delivered_count_ += count;
   progress.position = progress.furthest_position();
-  journal_.add_done(source_.surviving(std::exchange(progress.intent, {}), progress.intent_leader_epoch));
+  journal_.add_done(source_.surviving_offsets(std::exchange(progress.intent, {}), progress.intent_leader_epoch));
   if (base_offset < 0) return;
   progress.known_end = progress.delivered_end = base_offset + count;
-  if (pace_) pace_->add_delivered({base_offset, base_offset + count});
+  if (pacer_) pacer_->add_delivered({base_offset, base_offset + count});
 }
 
 // Call only if the intent's batch is not in the target and can no longer be appended; otherwise its records would be
 // delivered twice.
 void Schedule::drop_intent() {
-  delivery::TargetProgress& progress = journal_.change_target();
-  if (backlog_) backlog_->put_back(source_.surviving(progress.intent, progress.intent_leader_epoch));
+  delivery::TargetProgress& progress = journal_.mutable_target();
+  if (backlog_) backlog_->requeue(source_.surviving_offsets(progress.intent, progress.intent_leader_epoch));
   progress.intent = {};
 }
 
 // --- for clients and operators ---
 
-Attempt<int64_t> Schedule::cancel(OffsetRange offsets) {
-  const runtime::Mutex::Held turn = co_await stepping_.lock();
+AsyncResult<int64_t> Schedule::cancel(OffsetRange offsets) {
+  const runtime::Mutex::Guard guard = co_await step_mutex_.lock();
   MOLDAU_CO_CHECK(co_await load());
   (void)co_await catch_up();  // unreadable records can still be canceled
   const int64_t count = backlog_->cancel(offsets);
@@ -269,25 +269,25 @@ void Schedule::report(const result<void, Failure>& outcome) {
     log_warning("{}: keeping an undeliverable record at {}", source_.name(), reason);
   if (outcome) {
     failing_since_us_.reset();
-    if (!std::exchange(stall_, "").empty()) log_info("{}: delivery resumes", source_.name());
+    if (!std::exchange(stall_reason_, "").empty()) log_info("{}: delivery resumes", source_.name());
     return;
   }
   if (!failing_since_us_) failing_since_us_ = now_us();
-  const std::string& obstacle = newest_settings().obstacle;
-  if (obstacle.empty() && now_us() - *failing_since_us_ < stall_after_us) return;
-  if (std::exchange(stall_, obstacle.empty() ? outcome.error().message : obstacle).empty())
-    log_warning("{}: delivery is stalled, and records wait: {}", source_.name(), stall_);
+  const std::string& target_error = latest_settings().target_error;
+  if (target_error.empty() && now_us() - *failing_since_us_ < stall_after_us) return;
+  if (std::exchange(stall_reason_, target_error.empty() ? outcome.error().message : target_error).empty())
+    log_warning("{}: delivery is stalled, and records wait: {}", source_.name(), stall_reason_);
 }
 
 ScheduleStatus Schedule::status() const {
   ScheduleStatus status{
-      .delivered_count = delivered_count_, .expired_count = expired_count_, .is_known = true, .stall = stall_};
+      .delivered_count = delivered_count_, .expired_count = expired_count_, .is_known = true, .stall = stall_reason_};
   if (!backlog_ || !backlog_->is_loaded()) return status;
   const int64_t in_flight = taken_count_ + journal_.target().intent.count();
   status.waiting_count = backlog_->count() + in_flight;
   status.due_count = backlog_->count_due() + in_flight;
   status.next_due_timestamp = backlog_->lanes().next_due_ms().value_or(-1);
-  status.awaits_group = status.due_count > 0 && pace_ && pace_->is_full();
+  status.awaits_group = status.due_count > 0 && pacer_ && pacer_->is_full();
   status.undeliverable_count = backlog_->undeliverable().offsets.count();
   status.first_undeliverable = backlog_->undeliverable().first_reason;
   return status;

@@ -28,7 +28,7 @@ class Schedule {
   void wake();
 
   // Cancels the waiting records in this range. Returns their count once the cancellation is committed to the journal.
-  [[nodiscard]] Attempt<int64_t> cancel(delivery::OffsetRange offsets);
+  [[nodiscard]] AsyncResult<int64_t> cancel(delivery::OffsetRange offsets);
   // Records before this offset may be deleted.
   [[nodiscard]] Offset first_needed_offset() const;
   [[nodiscard]] ScheduleStatus status() const;
@@ -44,16 +44,16 @@ class Schedule {
     metadata::TopicConfig target_config;
     std::optional<PartitionClient> target;
     int32_t target_leader_epoch = -1;
-    std::string obstacle;  // why `target` is unset
+    std::string target_error;  // why `target` is unset
   };
-  [[nodiscard]] const Settings& newest_settings();
+  [[nodiscard]] const Settings& latest_settings();
   void apply_settings();
 
-  [[nodiscard]] Attempt<> step();
-  [[nodiscard]] Attempt<> load();
-  [[nodiscard]] Attempt<> catch_up();
-  [[nodiscard]] Attempt<> deliver_due();
-  [[nodiscard]] Attempt<> deliver(delivery::DueBatch& batch);
+  [[nodiscard]] AsyncResult<> step();
+  [[nodiscard]] AsyncResult<> load();
+  [[nodiscard]] AsyncResult<> catch_up();
+  [[nodiscard]] AsyncResult<> deliver_due();
+  [[nodiscard]] AsyncResult<> deliver(delivery::DueBatch& batch);
   void complete_intent(int64_t base_offset);
   void drop_intent();
   void report(const result<void, Failure>& outcome);
@@ -61,45 +61,45 @@ class Schedule {
   [[nodiscard]] int64_t now_us() const { return context_.shard.shard.now_us(); }
 
   // schedule_recovery.cc
-  [[nodiscard]] Attempt<> recover();
-  [[nodiscard]] Attempt<> reconcile(const PartitionClient& target);
-  [[nodiscard]] Attempt<> redeliver_lost(const PartitionClient& target,
-                                         std::function<bool(const delivery::TargetProgress&)> is_lost);
-  [[nodiscard]] Attempt<> read_target(const PartitionClient& target, int64_t end,
-                                      std::optional<delivery::ProducerPosition> position);
+  [[nodiscard]] AsyncResult<> recover();
+  [[nodiscard]] AsyncResult<> reconcile(const PartitionClient& target);
+  [[nodiscard]] AsyncResult<> redeliver_lost(const PartitionClient& target,
+                                             std::function<bool(const delivery::TargetProgress&)> is_lost);
+  [[nodiscard]] AsyncResult<> read_target(const PartitionClient& target, int64_t end,
+                                          std::optional<delivery::ProducerPosition> position);
   [[nodiscard]] bool has_inherited_records() const;
-  [[nodiscard]] runtime::task<void> note_delivered(ByteView batch, int32_t leader_epoch);
-  [[nodiscard]] Attempt<> repeat_intent(const PartitionClient& target, bool has_arrived);
+  [[nodiscard]] runtime::task<void> record_delivery(ByteView batch, int32_t leader_epoch);
+  [[nodiscard]] AsyncResult<> retry_intent(const PartitionClient& target, bool is_appended);
 
   Context& context_;
   Source source_;
   Journal journal_;
-  runtime::Mutex stepping_;  // guards changes to the journal, the backlog and settings_
+  runtime::Mutex step_mutex_;  // guards changes to the journal, the backlog and settings_
   Settings settings_;
-  Settings newest_settings_;
-  Offset newest_settings_offset_{-1};  // metadata log offset
+  Settings latest_settings_;
+  Offset latest_settings_offset_{-1};  // metadata log offset
   std::optional<Backlog> backlog_;     // null: it must be reloaded
-  std::optional<Pace> pace_;
+  std::optional<Pacer> pacer_;
   int64_t max_round_records_ = INT32_MAX;  // lowered to isolate a record that the target rejects
 
   bool has_recovered_ = false;
   std::optional<int64_t> target_behind_since_us_;
-  int64_t lowest_target_end_ = INT64_MAX;  // since target_behind_since_us_
+  int64_t min_target_end_ = INT64_MAX;  // since target_behind_since_us_
   std::optional<int64_t> target_ahead_since_us_;
   int64_t next_recovery_us_ = 0;  // 0: recovery must run before the next delivery
   int64_t next_commit_us_ = 0;
   int64_t next_release_us_ = 0;
   int64_t next_retry_us_ = 0;  // next retry of undeliverable records
-  size_t damaged_ranges_ = 0;
+  size_t corrupt_ranges_ = 0;
 
   int64_t taken_count_ = 0;  // taken from the backlog, but not yet in the intent
   int64_t delivered_count_ = 0;
   int64_t expired_count_ = 0;
   std::optional<int64_t> failing_since_us_;
-  std::string stall_;
+  std::string stall_reason_;
   std::string logged_undeliverable_;
   std::shared_ptr<replicas::FetchWatch> watch_;
-  runtime::Signal woken_;
+  runtime::Signal wakeup_;
 };
 
 }  // namespace moldau::schedules

@@ -26,11 +26,11 @@ inline const std::vector<std::string> durable_node = {
     "log.dirs=/a", "moldau.durable.acks=true", "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=1000"};
 
-inline task<void> create_topics(TestBroker& broker, Pairs of_schedule = {}, Pairs of_target = {}) {
-  co_await replicas::create(broker, "t", 1, std::move(of_target));
-  of_schedule.emplace_back("moldau.schedule.target", "t");
-  of_schedule.emplace_back("message.timestamp.type", "LogAppendTime");
-  co_await replicas::create(broker, "s", 1, std::move(of_schedule));
+inline task<void> create_topics(TestBroker& broker, Pairs schedule_configs = {}, Pairs target_configs = {}) {
+  co_await replicas::create(broker, "t", 1, std::move(target_configs));
+  schedule_configs.emplace_back("moldau.schedule.target", "t");
+  schedule_configs.emplace_back("message.timestamp.type", "LogAppendTime");
+  co_await replicas::create(broker, "s", 1, std::move(schedule_configs));
   co_await sleep_ms(2'000);  // wait for the journal topic
 }
 
@@ -40,16 +40,16 @@ inline Pairs after(int64_t delay_ms) { return {{"moldau.deliver.after", std::to_
 inline task<ErrorCode> write_batch(TestBroker& broker, std::vector<std::pair<std::string, Pairs>> records,
                                    protocol::BatchOptions options = {}) {
   protocol::BatchBuilder builder(options);
-  for (const auto& [value, given] : records) {
+  for (const auto& [value, header_pairs] : records) {
     std::vector<protocol::RecordHeader> headers;
-    for (const auto& [key, text] : given) headers.push_back({key, as_bytes(text)});
+    for (const auto& [key, text] : header_pairs) headers.push_back({key, as_bytes(text)});
     builder.append(77, std::nullopt, as_bytes(value), headers);
   }
   const Bytes batch = builder.finish();
   protocol::ProduceRequest request{.acks = -1, .timeout_ms = 1'000};
   if (options.is_transactional) request.transactional_id = "tx";
   request.topic_data.push_back({.name = "s", .partition_data = {{.records = protocol::Records(batch)}}});
-  const auto response = co_await broker.ask<protocol::ProduceResponse>(request, 12);
+  const auto response = co_await broker.send<protocol::ProduceResponse>(request, 12);
   co_return response.responses.at(0).partition_responses.at(0).error_code;
 }
 
@@ -62,13 +62,13 @@ inline task<void> write(TestBroker& broker, std::string value, Pairs headers = {
 inline task<void> set(TestBroker& broker, std::string topic, std::string key, std::string value) {
   protocol::IncrementalAlterConfigsRequest request;
   request.resources.push_back({.resource_type = 2, .resource_name = topic, .configs = {{.name = key, .value = value}}});
-  const auto response = co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(request);
+  const auto response = co_await broker.send<protocol::IncrementalAlterConfigsResponse>(request);
   EXPECT_EQ(response.responses.at(0).error_code, ErrorCode::none);
 }
 
 inline task<ScheduleStatus> status(TestBroker& broker) {
   protocol::DescribeProducersRequest request{.topics = {{"s", {0}}}, .describes_schedules = true};
-  co_return (co_await broker.ask<protocol::DescribeProducersResponse>(request)).topics.at(0).partitions.at(0).schedule;
+  co_return (co_await broker.send<protocol::DescribeProducersResponse>(request)).topics.at(0).partitions.at(0).schedule;
 }
 
 inline storage::Log& log_of(TestBroker& broker, const std::string& topic) {
@@ -88,7 +88,7 @@ struct Consumer {
     while (offset < log_of(broker, "t").high_watermark().value()) {
       protocol::FetchRequest fetch;
       fetch.topics.push_back({.topic = "t", .partitions = {{.fetch_offset = offset, .partition_max_bytes = 1}}});
-      const auto response = co_await broker.ask<protocol::FetchResponse>(fetch, 12);
+      const auto response = co_await broker.send<protocol::FetchResponse>(fetch, 12);
       protocol::RecordIterator records(response.responses.at(0).partitions.at(0).records.bytes);
       while (const protocol::Record* record = records.next().value()) {
         values.emplace_back(as_text(*record->value));

@@ -18,30 +18,31 @@ static delivery::ProducerPosition position_after(ByteView batch, int32_t leader_
 }
 
 // On success, no intent is pending and the journal refers to the configured target.
-Attempt<> Schedule::recover() {
+AsyncResult<> Schedule::recover() {
   if (now_us() < next_recovery_us_) co_return result<void, Failure>();
   next_recovery_us_ = 0;
   const TargetProgress& progress = journal_.target();
   const bool is_same_target = settings_.target && settings_.target->topic_id() == progress.topic_id;
   if (!is_same_target && !progress.intent.empty()) {
-    if (const metadata::Topic* former = context_.shard.image->find_topic(progress.topic_id))
-      MOLDAU_CO_CHECK(co_await reconcile(PartitionClient(context_, source_.producer(), *former, source_.index())));
+    if (const metadata::Topic* previous_target = context_.shard.image->find_topic(progress.topic_id))
+      MOLDAU_CO_CHECK(
+          co_await reconcile(PartitionClient(context_, source_.producer(), *previous_target, source_.index())));
     else
       drop_intent();
   }
-  if (!settings_.target) co_return fail(Failure{settings_.obstacle});
+  if (!settings_.target) co_return fail(Failure{settings_.target_error});
   // With no entries at all, a new schedule topic is indistinguishable from a lost journal.
   if (!is_same_target)
-    journal_.change_target() = {.topic_id = settings_.target->topic_id(),
-                                .known_end = progress.topic_id.is_zero() ? 0 : INT64_MAX};
+    journal_.mutable_target() = {.topic_id = settings_.target->topic_id(),
+                                 .known_end = progress.topic_id.is_zero() ? 0 : INT64_MAX};
   MOLDAU_CO_CHECK(co_await reconcile(*settings_.target));
   has_recovered_ = true;
   next_recovery_us_ = now_us() + recovery_interval_us;
   co_return result<void, Failure>();
 }
 
-Attempt<> Schedule::reconcile(const PartitionClient& target) {
-  constexpr int64_t max_unnoted_records = 10'000;  // from other producers; the next leader may have to scan them
+AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
+  constexpr int64_t max_unjournaled_records = 10'000;  // from other producers; the next leader may have to scan them
   const TargetProgress& progress = journal_.target();
   MOLDAU_CO_TRY(const auto position, co_await target.position());
   MOLDAU_CO_TRY(const int64_t end, co_await target.high_watermark());
@@ -49,9 +50,9 @@ Attempt<> Schedule::reconcile(const PartitionClient& target) {
     co_return fail(Failure{fmt::format("{} contains records from a newer leader epoch", target.name())});
 
   // Other producers may refill it.
-  lowest_target_end_ = target_behind_since_us_ ? std::min(lowest_target_end_, end) : end;
+  min_target_end_ = target_behind_since_us_ ? std::min(min_target_end_, end) : end;
   const auto is_lost = [&](const TargetProgress& after) {
-    return position ? position->is_before(after.position) : lowest_target_end_ < after.delivered_end;
+    return position ? position->is_before(after.position) : min_target_end_ < after.delivered_end;
   };
   if (is_lost(progress)) MOLDAU_CO_CHECK(co_await redeliver_lost(target, is_lost));
   target_behind_since_us_.reset();
@@ -63,32 +64,33 @@ Attempt<> Schedule::reconcile(const PartitionClient& target) {
   target_ahead_since_us_.reset();
   if (is_ahead) {
     drop_intent();
-    journal_.change_target().position = *position;
+    journal_.mutable_target().position = *position;
   }
   if (!progress.intent.empty()) {
-    const auto repeated = co_await repeat_intent(target, position == progress.furthest_position());
+    const auto retried = co_await retry_intent(target, position == progress.furthest_position());
     // The intent was superseded by other batches, whose journal entries were lost. Once it is dropped, the next attempt
     // finds that the target is ahead.
-    if (!repeated && repeated.error().code == protocol::ErrorCode::out_of_order_sequence_number && position &&
+    if (!retried && retried.error().code == protocol::ErrorCode::out_of_order_sequence_number && position &&
         progress.position.is_before(*position) && !MOLDAU_MUTANT("replaced-intent-kept"))
       drop_intent();
-    co_return repeated;
+    co_return retried;
   }
-  if (progress.known_end > end || end - progress.known_end > max_unnoted_records)
-    journal_.change_target().known_end = end;
+  if (progress.known_end > end || end - progress.known_end > max_unjournaled_records)
+    journal_.mutable_target().known_end = end;
   co_return result<void, Failure>();
 }
 
-Attempt<> Schedule::redeliver_lost(const PartitionClient& target, std::function<bool(const TargetProgress&)> is_lost) {
+AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
+                                       std::function<bool(const TargetProgress&)> is_lost) {
   // A stale leader of the target also looks behind, until our metadata catches up.
-  constexpr int64_t patience_us = 5'000'000;
+  constexpr int64_t grace_period_us = 5'000'000;
   if (!target_behind_since_us_) target_behind_since_us_ = now_us();
-  if (now_us() - *target_behind_since_us_ < patience_us)
+  if (now_us() - *target_behind_since_us_ < grace_period_us)
     co_return fail(Failure{fmt::format("{} is missing acknowledged records", target.name())});
   if (!source_.is_stopped()) source_.log().release_before(Offset(0));
-  MOLDAU_CO_TRY(const int64_t count, co_await journal_.take_back(std::move(is_lost)));
+  MOLDAU_CO_TRY(const int64_t count, co_await journal_.roll_back(std::move(is_lost)));
   backlog_.reset();
-  pace_.reset();
+  pacer_.reset();
   log_error(
       "{}: {} has lost acknowledged records because of an unclean leader election, a power loss or corruption. "
       "Delivering the last {} records again; earlier ones may be missing",
@@ -98,23 +100,23 @@ Attempt<> Schedule::redeliver_lost(const PartitionClient& target, std::function<
 
 // Scans the target for deliveries made since the last journal entry. `position` is the producer's position in the
 // target.
-Attempt<> Schedule::read_target(const PartitionClient& target, int64_t end,
-                                std::optional<delivery::ProducerPosition> position) {
+AsyncResult<> Schedule::read_target(const PartitionClient& target, int64_t end,
+                                    std::optional<delivery::ProducerPosition> position) {
   const int64_t from = journal_.target().known_end;
   bool is_complete = !position || from == INT64_MAX;
-  const auto take = [&](ByteView batch, int32_t leader_epoch) {
+  const auto on_batch = [&](ByteView batch, int32_t leader_epoch) {
     is_complete = is_complete || (leader_epoch >= 0 && position == position_after(batch, leader_epoch));
-    return note_delivered(batch, leader_epoch);
+    return record_delivery(batch, leader_epoch);
   };
-  MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.is_stopped(), take));
+  MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.is_stopped(), on_batch));
   // If the scan missed the last batch, it was either deleted or is not committed yet. A slow follower drops out of the
   // ISR within twice replica.lag.time.max.ms, so wait that long.
-  const int64_t patience_us = int64_t{2'000} * context_.shard.replicas.config.replication.lag_time_max_ms;
+  const int64_t grace_period_us = int64_t{2'000} * context_.shard.replicas.config.replication.lag_time_max_ms;
   const metadata::Topic* topic = context_.shard.image->find_topic(target.topic_id());
-  const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(source_.index());
+  const metadata::Partition* target_partition = topic == nullptr ? nullptr : topic->find(source_.index());
   if (!target_ahead_since_us_) target_ahead_since_us_ = now_us();
-  if (!is_complete && described != nullptr && described->replicas.size() > 1 &&
-      now_us() - *target_ahead_since_us_ < patience_us)
+  if (!is_complete && target_partition != nullptr && target_partition->replicas.size() > 1 &&
+      now_us() - *target_ahead_since_us_ < grace_period_us)
     co_return fail(Failure{fmt::format("the last delivery to {} may not be committed yet", target.name())});
   co_return result<void, Failure>();
 }
@@ -123,10 +125,10 @@ Attempt<> Schedule::read_target(const PartitionClient& target, int64_t end,
 bool Schedule::has_inherited_records() const {
   const OffsetSet all({source_.log().log_start_offset().value(), source_.log().log_end_offset().value()});
   return source_.leader_epoch() > 0 &&
-         !source_.surviving(all, source_.leader_epoch() - 1).without(journal_.done()).empty();
+         !source_.surviving_offsets(all, source_.leader_epoch() - 1).without(journal_.done()).empty();
 }
 
-runtime::task<void> Schedule::note_delivered(ByteView batch, int32_t leader_epoch) {
+runtime::task<void> Schedule::record_delivery(ByteView batch, int32_t leader_epoch) {
   if (leader_epoch < 0) co_return;
   const protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
   OffsetSet offsets;
@@ -140,16 +142,16 @@ runtime::task<void> Schedule::note_delivered(ByteView batch, int32_t leader_epoc
     complete_intent(-1);
   else if (progress.intent.without(offsets).count() < progress.intent.count())
     drop_intent();  // it was rejected, and its records were sent in other batches
-  journal_.add_done(source_.surviving(offsets, leader_epoch).below(source_.log().high_watermark().value()));
-  journal_.change_target().delivered_end = header.next_offset().value();
+  journal_.add_done(source_.surviving_offsets(offsets, leader_epoch).below(source_.log().high_watermark().value()));
+  journal_.mutable_target().delivered_end = header.next_offset().value();
 }
 
 // Resends the intent's batch with its original producer epoch and sequence, so that the target deduplicates it. This is
 // done even if `is_appended`, because the response confirms that the batch is committed.
-Attempt<> Schedule::repeat_intent(const PartitionClient& target, bool has_arrived) {
+AsyncResult<> Schedule::retry_intent(const PartitionClient& target, bool is_appended) {
   const TargetProgress& progress = journal_.target();
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
-  const OffsetSet offsets = source_.surviving(progress.intent, progress.intent_leader_epoch);
+  const OffsetSet offsets = source_.surviving_offsets(progress.intent, progress.intent_leader_epoch);
   MOLDAU_CO_TRY(Backlog::Batches batches, co_await backlog_->rebuild(offsets));
   if (batches.all.size() == 1 && batches.all[0].offsets.count() == progress.intent.count() &&
       !MOLDAU_MUTANT("intent-not-repeated")) {
@@ -158,9 +160,9 @@ Attempt<> Schedule::repeat_intent(const PartitionClient& target, bool has_arrive
       complete_intent(*offset);
       co_return result<void, Failure>();
     }
-    if (!is_rejection_of_records(offset.error().code)) co_return fail(std::move(offset.error()));
+    if (!is_record_error(offset.error().code)) co_return fail(std::move(offset.error()));
   }
-  if (has_arrived && !MOLDAU_MUTANT("intent-not-repeated"))
+  if (is_appended && !MOLDAU_MUTANT("intent-not-repeated"))
     complete_intent(-1);
   else
     drop_intent();

@@ -10,17 +10,18 @@ struct CrashingMachine : replicas::Machine {
   explicit CrashingMachine(uint64_t seed = 1) : Machine(seed, 1) {}
 
   // Simulates a power loss when the scenario ends.
-  void run_until_crash(const server::Story& story) {
+  void run_until_crash(const server::Scenario& scenario) {
     bool has_ended = false;
-    run_and_crash([&](TestBroker& broker) { return tell(broker, story, has_ended); }, has_ended, durable_node);
+    run_and_crash([&](TestBroker& broker) { return run_scenario(broker, scenario, has_ended); }, has_ended,
+                  durable_node);
   }
   void expect_target(Values expected, int64_t from = 0) {
     run([&](TestBroker& broker) { return compare(broker, expected, from); }, durable_node);
   }
 
  private:
-  static task<void> tell(TestBroker& broker, const server::Story& story, bool& has_ended) {
-    co_await story(broker);
+  static task<void> run_scenario(TestBroker& broker, const server::Scenario& scenario, bool& has_ended) {
+    co_await scenario(broker);
     has_ended = true;
     co_await sleep_ms(100'000);
   }
@@ -71,9 +72,9 @@ task<void> deliver_for(TestBroker& broker, int64_t duration_ms) {
 }
 
 TEST(ScheduleRecovery, power_loss_at_any_time_causes_no_loss_or_duplicates) {
-  for (int64_t cut_ms = 0; cut_ms < 40; cut_ms += 4) {
-    CrashingMachine machine(static_cast<uint64_t>(cut_ms));
-    machine.run_until_crash([cut_ms](TestBroker& broker) { return deliver_for(broker, cut_ms); });
+  for (int64_t crash_ms = 0; crash_ms < 40; crash_ms += 4) {
+    CrashingMachine machine(static_cast<uint64_t>(crash_ms));
+    machine.run_until_crash([crash_ms](TestBroker& broker) { return deliver_for(broker, crash_ms); });
     machine.expect_target({"a", "b", "c", "d"});
   }
 }
@@ -85,12 +86,12 @@ TEST(ScheduleRecovery, last_batch_is_not_redelivered_after_target_deletes_it) {
     (void)co_await write_batch(broker, {{"deleted", {}}, {"late", after(60'000)}});
     storage::Log& target = log_of(broker, "t");
     while (target.high_watermark() == Offset(0)) co_await sleep_ms(1);
-    const Offset announced = journal_of(broker).log().log_end_offset();
+    const Offset intent_end = journal_of(broker).log().log_end_offset();
     EXPECT_TRUE(co_await target.roll());
     co_await replicas::delete_records(broker, "t", 0, 1);
     co_await sleep_ms(40'000);
     EXPECT_TRUE(co_await broker.broker().replicas.environment.files().sync_directory(target.directory()));
-    EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(announced));
+    EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(intent_end));
   });
   machine.expect_target({"late"}, 1);
 }
@@ -103,7 +104,7 @@ TEST(ScheduleRecovery, new_leader_fences_previous_leader_before_reading_journal)
   });
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await sleep_ms(3'000);
-    Bytes entry = replicas::batch_of_one(
+    Bytes entry = replicas::single_record_batch(
         as_bytes("key"), std::nullopt,
         {.producer_id = producer_of(broker).id(0), .producer_epoch = ProducerEpoch(0), .base_sequence = 99});
     const auto appended = co_await journal_of(broker).append(entry, {.produce_version = 12});
@@ -135,14 +136,14 @@ TEST(ScheduleRecovery, recovers_corrupt_journal_part_from_target) {
   CrashingMachine machine;
   std::string path;
   uint64_t size_bytes = 0;
-  const server::Story story = [&](TestBroker& broker) -> task<void> {
+  const server::Scenario scenario = [&](TestBroker& broker) -> task<void> {
     co_await write_alternating(broker, 3'000, 2);
     co_await write(broker, "expired", {{"moldau.expire.at", "1"}});
     co_await sleep_ms(1'000);
     path = journal_of(broker).log().directory() + "/00000000000000000000.log";
     size_bytes = journal_of(broker).log().size_bytes();
   };
-  machine.run(story, durable_node);
+  machine.run(scenario, durable_node);
   machine.node.disk.flip_bit(path, size_bytes - 1'000, 0);
   machine.expect_target(even_then_odd(3'000));
 }
@@ -159,15 +160,15 @@ TEST(ScheduleRecovery, a_deleted_journal_is_recreated) {
   machine.expect_target({"a", "b", "c", "d", "late"});
 }
 
-task<void> lose_end_of_target(TestBroker& broker, int64_t kept) {
+task<void> truncate_target(TestBroker& broker, int64_t end_offset) {
   co_await deliver_three(broker);
-  EXPECT_TRUE(co_await log_of(broker, "t").truncate_to(Offset(kept)));
+  EXPECT_TRUE(co_await log_of(broker, "t").truncate_to(Offset(end_offset)));
 }
 
 TEST(ScheduleRecovery, redelivers_records_lost_by_target) {
-  for (const int64_t kept : {0, 1}) {
+  for (const int64_t end_offset : {0, 1}) {
     CrashingMachine machine;
-    machine.run_until_crash([kept](TestBroker& broker) { return lose_end_of_target(broker, kept); });
+    machine.run_until_crash([end_offset](TestBroker& broker) { return truncate_target(broker, end_offset); });
     machine.expect_target({"a", "b", "c", "late"});
   }
 }
@@ -200,7 +201,7 @@ TEST(ScheduleRecovery, failed_batches_release_transfer_budget) {
     co_await replicas::create(broker, "t", 1);
     {
       const auto target = replicas::find(broker, "t", 0)->shared_from_this();
-      const runtime::Mutex::Held slow = co_await target->hold_appends();
+      const runtime::Mutex::Guard append_guard = co_await target->lock_appends();
       for (const char* topic : {"a", "b", "c", "d"}) {
         co_await replicas::create(broker, topic, 1,
                                   {{"moldau.schedule.target", "t"}, {"moldau.schedule.delay.ms", "60000"}});
@@ -222,10 +223,10 @@ TEST(ScheduleRecovery, offsets_from_divergent_leader_epoch_are_not_done) {
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await sleep_ms(1'000);
     Source source(replicas::find(broker, "s", 0)->shared_from_this());
-    source.note_former_epoch(0, 0);
-    source.note_former_epoch(1, 3);
-    EXPECT_EQ(source.surviving(delivery::OffsetSet({0, 9}), 0).count(), 4);
-    EXPECT_EQ(source.surviving(delivery::OffsetSet({0, 9}), 1).count(), 3);
+    source.record_previous_epoch(0, 0);
+    source.record_previous_epoch(1, 3);
+    EXPECT_EQ(source.surviving_offsets(delivery::OffsetSet({0, 9}), 0).count(), 4);
+    EXPECT_EQ(source.surviving_offsets(delivery::OffsetSet({0, 9}), 1).count(), 3);
   });
 }
 
@@ -233,20 +234,20 @@ TEST(ScheduleRecovery, drops_intent_superseded_by_smaller_batches) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {}, {{"max.decompressed.message.bytes", "1000"}});
-    const Offset of_intent = journal_of(broker).log().log_end_offset();
+    const Offset intent_offset = journal_of(broker).log().log_end_offset();
     (void)co_await write_batch(broker, {{"a", {}}, {std::string(2'000, 'x'), {}}, {"late", after(30'000)}},
                                {.codec = protocol::Codec::gzip});
     co_await sleep_ms(1'000);
     co_await set(broker, "t", "max.decompressed.message.bytes", "3000");
     co_await sleep_ms(3'000);
-    EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(of_intent + 1));
+    EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(intent_offset + 1));
   });
   machine.expect_target({"a", std::string(2'000, 'x'), "late"});
 }
 
 TEST(ScheduleRecovery, detects_loss_even_if_other_producers_refill_target) {
   CrashingMachine machine;
-  machine.run_until_crash([](TestBroker& broker) { return lose_end_of_target(broker, 0); });
+  machine.run_until_crash([](TestBroker& broker) { return truncate_target(broker, 0); });
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await sleep_ms(2'000);
     co_await set(broker, "t", "retention.ms", "-1");  // the following records have old timestamps

@@ -11,17 +11,17 @@
 namespace moldau::schedules {
 namespace {
 
-void on_node(const server::Story& story) { replicas::Machine().run(story, durable_node); }
+void on_node(const server::Scenario& scenario) { replicas::Machine().run(scenario, durable_node); }
 
 task<void> start_coordinator(TestBroker& broker, int8_t key_type) {
-  (void)co_await broker.ask<protocol::FindCoordinatorResponse>(
+  (void)co_await broker.send<protocol::FindCoordinatorResponse>(
       protocol::FindCoordinatorRequest{.key_type = key_type, .coordinator_keys = {"any"}});
   co_await sleep_ms(1'000);
 }
 
 // Begins a transaction with one record.
 task<protocol::EndTxnRequest> write_in_transaction(TestBroker& broker, std::string value) {
-  const auto producer = co_await broker.ask<protocol::InitProducerIdResponse>(
+  const auto producer = co_await broker.send<protocol::InitProducerIdResponse>(
       protocol::InitProducerIdRequest{.transactional_id = "tx", .transaction_timeout_ms = 60'000}, 5);
   co_await write(broker, std::move(value), {},
                  {.producer_id = ProducerId(producer.producer_id),
@@ -33,13 +33,13 @@ task<protocol::EndTxnRequest> write_in_transaction(TestBroker& broker, std::stri
 
 task<void> end_transaction(TestBroker& broker, protocol::EndTxnRequest request, bool commits) {
   request.committed = commits;
-  EXPECT_EQ((co_await broker.ask<protocol::EndTxnResponse>(request, 5)).error_code, ErrorCode::none);
+  EXPECT_EQ((co_await broker.send<protocol::EndTxnResponse>(request, 5)).error_code, ErrorCode::none);
   co_await sleep_ms(500);  // wait for the transaction marker
 }
 
 task<int64_t> cancel(TestBroker& broker, int64_t from, int64_t end) {
   protocol::DeleteRecordsRequest request{.topics = {{"s", {{.cancel_from = from, .cancel_end = end}}}}};
-  const auto response = co_await broker.ask<protocol::DeleteRecordsResponse>(request);
+  const auto response = co_await broker.send<protocol::DeleteRecordsResponse>(request);
   co_return response.topics.at(0).partitions.at(0).cancelled_count;
 }
 
@@ -108,7 +108,7 @@ TEST(Schedule, group_commits_pace_delivery_by_priority) {
     EXPECT_EQ((co_await status(broker)).due_count, 3);
     protocol::OffsetCommitRequest commit{.group_id = "g"};
     commit.topics.push_back({.name = "t", .partitions = {{.committed_offset = 2}}});
-    (void)co_await broker.ask<protocol::OffsetCommitResponse>(commit, 8);
+    (void)co_await broker.send<protocol::OffsetCommitResponse>(commit, 8);
     EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("urgent", "c"));
   });
 }
@@ -168,7 +168,7 @@ TEST(Schedule, delivery_stalls_until_deleted_target_is_recreated) {
 
 TEST(Schedule, cancellation_survives_journal_deletion_and_retention) {
   replicas::Machine machine;
-  const server::Story before = [](TestBroker& broker) -> task<void> {
+  const server::Scenario before = [](TestBroker& broker) -> task<void> {
     const std::string journal(protocol::schedule_state_topic);
     co_await create_topics(broker);
     (void)co_await write_batch(broker, {{"kept", after(60'000)}, {"cancelled", after(60'000)}});
@@ -179,7 +179,7 @@ TEST(Schedule, cancellation_survives_journal_deletion_and_retention) {
     co_await set(broker, journal, "retention.ms", "1");
     co_await sleep_ms(40'000);
   };
-  const server::Story afterwards = [](TestBroker& broker) -> task<void> {
+  const server::Scenario afterwards = [](TestBroker& broker) -> task<void> {
     EXPECT_THAT(co_await Consumer{broker}.read(30'000), ElementsAre("kept"));
   };
   machine.run(before, durable_node);

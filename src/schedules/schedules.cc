@@ -10,7 +10,7 @@ using replicas::Partition;
 using replicas::ReplicaShard;
 using runtime::task;
 
-struct Schedules::OfShard {
+struct Schedules::ShardState {
   Context context;
   std::unordered_map<replicas::PartitionKey, std::shared_ptr<Schedule>, replicas::PartitionKeyHash> schedules{};
   // Includes stopped schedules with a request still in flight, because applying a metadata change must not wait for
@@ -26,15 +26,15 @@ Schedules::Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinato
                         .connect_timeout_ms = 3'000,
                         .request_timeout_ms = 10'000,
                         .max_in_flight = 100,
-                        .security = replicas.to_brokers}),
+                        .security = replicas.inter_broker_security}),
       shards_(replicas.environment.shards(), [&](const runtime::Shard& shard) {
-        return std::unique_ptr<OfShard>(
-            new OfShard{{replicas.shards.of(shard), peers_, groups, shares, create_topic_, waiting_bytes_}});
+        return std::unique_ptr<ShardState>(
+            new ShardState{{replicas.shards.of(shard), peers_, groups, shares, create_topic_, waiting_bytes_}});
       }) {}
 
 Schedules::~Schedules() = default;
 
-static task<void> run_to_its_end(std::shared_ptr<Schedule> schedule) {
+static task<void> run_schedule(std::shared_ptr<Schedule> schedule) {
   co_await runtime::yield();
   co_await schedule->run();
 }
@@ -44,31 +44,31 @@ task<void> Schedules::became_leader(ReplicaShard& shard, Partition& partition) {
 }
 
 task<void> Schedules::reconfigured(ReplicaShard& shard, Partition& partition) {
-  OfShard& here = shards_.of(shard.shard);
-  if (here.is_stopped || !partition.log().config().is_schedule || partition.log().is_offline())
+  ShardState& state = shards_.of(shard.shard);
+  if (state.is_stopped || !partition.log().config().is_schedule || partition.log().is_offline())
     return resigned(shard, partition);
-  std::shared_ptr<Schedule>& schedule = here.schedules[{partition.topic_id(), partition.index()}];
+  std::shared_ptr<Schedule>& schedule = state.schedules[{partition.topic_id(), partition.index()}];
   if (!schedule) {
-    schedule = std::make_shared<Schedule>(here.context, partition.shared_from_this());
-    here.running.spawn(run_to_its_end(schedule));
+    schedule = std::make_shared<Schedule>(state.context, partition.shared_from_this());
+    state.running.spawn(run_schedule(schedule));
   }
   schedule->wake();
   return runtime::ready();
 }
 
 task<void> Schedules::resigned(ReplicaShard& shard, Partition& partition) {
-  const auto ended = shards_.of(shard.shard).schedules.extract({partition.topic_id(), partition.index()});
-  if (!ended.empty()) co_await ended.mapped()->stop();
+  const auto removed = shards_.of(shard.shard).schedules.extract({partition.topic_id(), partition.index()});
+  if (!removed.empty()) co_await removed.mapped()->stop();
 }
 
 task<void> Schedules::stop() {
-  co_await shards_.on_all([](OfShard& here) -> task<void> {
-    here.is_stopped = true;
-    for (const auto& [key, schedule] : auto(here.schedules)) co_await schedule->stop();
-    here.schedules.clear();
+  co_await shards_.on_all([](ShardState& state) -> task<void> {
+    state.is_stopped = true;
+    for (const auto& [key, schedule] : auto(state.schedules)) co_await schedule->stop();
+    state.schedules.clear();
   });
   co_await peers_.stop();
-  co_await shards_.on_all([](OfShard& here) { return here.running.join(); });
+  co_await shards_.on_all([](ShardState& state) { return state.running.join(); });
 }
 
 std::shared_ptr<Schedule> Schedules::find(const Partition& partition) const {
@@ -77,10 +77,10 @@ std::shared_ptr<Schedule> Schedules::find(const Partition& partition) const {
   return found == schedules.end() ? nullptr : found->second;
 }
 
-task<std::vector<MetricFamily>> Schedules::describe() {
-  const auto of_shards = co_await shards_.on_all([](const OfShard& here) {
+task<std::vector<MetricFamily>> Schedules::collect_metrics() {
+  const auto per_shard = co_await shards_.on_all([](const ShardState& state) {
     std::vector<std::pair<MetricLabels, ScheduleStatus>> found;
-    for (const auto& [key, schedule] : here.schedules)
+    for (const auto& [key, schedule] : state.schedules)
       found.emplace_back(replicas::partition_labels(schedule->partition().topic(), key.partition), schedule->status());
     return found;
   });
@@ -89,8 +89,8 @@ task<std::vector<MetricFamily>> Schedules::describe() {
   const auto add = [&](std::string name, std::string help, std::function<double(const ScheduleStatus&)> value_of) {
     const MetricKind kind = name.ends_with("_total") ? MetricKind::counter : MetricKind::gauge;
     families.push_back({std::move(name), std::move(help), kind, {}});
-    for (const auto& of_shard : of_shards)
-      for (const auto& [labels, status] : of_shard)
+    for (const auto& statuses : per_shard)
+      for (const auto& [labels, status] : statuses)
         if (const double value = value_of(status); value >= 0)
           families.back().samples.push_back({.labels = labels, .value = value});
   };

@@ -31,15 +31,15 @@ class Schedules final : public replicas::Subscriber {
   // leader.
   [[nodiscard]] std::shared_ptr<Schedule> find(const replicas::Partition& partition) const;
   // Collects metrics for a scrape.
-  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> collect_metrics();
 
  private:
-  struct OfShard;
+  struct ShardState;
 
   coordinators::CreateTopic create_topic_;
   coordinators::PeerConnections peers_;
   std::atomic<size_t> waiting_bytes_{0};
-  runtime::PerShard<OfShard> shards_;
+  runtime::PerShard<ShardState> shards_;
 };
 
 }  // namespace moldau::schedules

@@ -15,114 +15,114 @@ using protocol::ErrorCode;
 using protocol::RecordBatchHeader;
 
 // Consumes the part of the next range that is below `end`.
-static OffsetRange take_below(OffsetSet::Cursor& wanted, int64_t end) {
-  const OffsetRange taken{wanted->first, std::min(wanted->end, end)};
-  wanted.skip_to(taken.end);
-  return taken;
+static OffsetRange take_below(OffsetSet::Cursor& cursor, int64_t end) {
+  const OffsetRange range{cursor->first, std::min(cursor->end, end)};
+  cursor.skip_to(range.end);
+  return range;
 }
 
 runtime::task<void> Source::stop() {
   is_stopped_ = true;
   log().release_before(Offset(0));  // a follower only follows the leader's log start offset
-  const runtime::Mutex::Held last_read = co_await in_use_.lock();
+  const runtime::Mutex::Guard guard = co_await in_use_.lock();
 }
 
 std::string Source::name() const { return fmt::format("{}-{}", partition_->topic(), index()); }
 
-OffsetSet Source::surviving(const OffsetSet& offsets, int32_t leader_epoch) const {
+OffsetSet Source::surviving_offsets(const OffsetSet& offsets, int32_t leader_epoch) const {
   if (MOLDAU_MUTANT("truncated-offsets-stay-done")) return offsets;
   const auto end = log().end_offset_for_epoch(LeaderEpoch(leader_epoch));
   int64_t common_end = (end ? end->end_offset : log().log_end_offset()).value();
   // After an unclean leader election, this log may lack that epoch and have records of an older epoch at the same
   // offsets.
-  const auto start = former_epoch_starts_.upper_bound(end ? end->epoch.value() : INT32_MAX);
-  if (start != former_epoch_starts_.end() && start->first <= leader_epoch)
+  const auto start = previous_epoch_starts_.upper_bound(end ? end->epoch.value() : INT32_MAX);
+  if (start != previous_epoch_starts_.end() && start->first <= leader_epoch)
     common_end = std::min(common_end, start->second);
   return offsets.below(common_end);
 }
 
-int64_t Source::undecided_from(ProducerId producer) const {
+int64_t Source::first_undecided_offset(ProducerId producer) const {
   return log().producers().first_unstable_offset(producer).value_or(Offset(INT64_MAX)).value();
 }
 
-Failure Source::unreadable(int64_t offset, ErrorCode code) const {
+Failure Source::read_failure(int64_t offset, ErrorCode code) const {
   return {fmt::format("cannot read {} at offset {}: {}", name(), offset, protocol::error_name(code))};
 }
 
-Attempt<Source::Chunk> Source::read(OffsetSet::Cursor& wanted) {
-  const runtime::Mutex::Held held = co_await in_use_.lock();
-  const Offset from(wanted->first);
-  if (is_stopped_) co_return fail(unreadable(from.value(), ErrorCode::not_leader_or_follower));
+AsyncResult<Source::Chunk> Source::read(OffsetSet::Cursor& cursor) {
+  const runtime::Mutex::Guard guard = co_await in_use_.lock();
+  const Offset from(cursor->first);
+  if (is_stopped_) co_return fail(read_failure(from.value(), ErrorCode::not_leader_or_follower));
   Chunk chunk;
   if (from < log().log_start_offset()) {
-    chunk.skipped.add(take_below(wanted, log().log_start_offset().value()));
+    chunk.skipped.add(take_below(cursor, log().log_start_offset().value()));
     co_return chunk;
   }
   // Grow the readahead only while access is roughly sequential.
-  const bool is_near =
+  const bool is_sequential =
       from.value() >= last_read_.first && from.value() - last_read_.end <= last_read_.end - last_read_.first;
-  read_bytes_ = std::clamp<uint64_t>(is_near ? 2 * read_bytes_ : 0, 4 << 10, 256 << 10);
+  read_bytes_ = std::clamp<uint64_t>(is_sequential ? 2 * read_bytes_ : 0, 4 << 10, 256 << 10);
   const Offset high_watermark = log().high_watermark();
-  const replicas::ReadAnswer read = co_await partition_->read(from, {.max_bytes = read_bytes_, .at_least_one = true});
+  const replicas::ReadResult read = co_await partition_->read(from, {.max_bytes = read_bytes_, .min_one_batch = true});
   if (partition_->error_for_consumer(read.error) == ErrorCode::corrupt_message)
     for (const storage::QuarantinedRange& range : log().quarantined())
       if (range.first_offset <= from && from < range.end_offset) {
-        chunk.damaged = take_below(wanted, range.end_offset.value());
+        chunk.corrupt = take_below(cursor, range.end_offset.value());
         co_return chunk;
       }
-  if (read.error != ErrorCode::none) co_return fail(unreadable(from.value(), read.error));
-  if (from >= high_watermark) co_return fail(unreadable(from.value(), ErrorCode::offset_not_available));
+  if (read.error != ErrorCode::none) co_return fail(read_failure(from.value(), read.error));
+  if (from >= high_watermark) co_return fail(read_failure(from.value(), ErrorCode::offset_not_available));
   if (read.size_bytes == 0) {  // the log ends with a gap; the next record will show whether that is corruption
-    chunk.damaged = take_below(wanted, high_watermark.value());
+    chunk.corrupt = take_below(cursor, high_watermark.value());
     co_return chunk;
   }
   chunk.bytes.resize(read.size_bytes);
   if ((co_await read.file->read_at(read.position, chunk.bytes)) != read.size_bytes)
-    co_return fail(unreadable(from.value(), ErrorCode::kafka_storage_error));
-  MOLDAU_CO_CHECK(co_await slice(chunk, wanted));
+    co_return fail(read_failure(from.value(), ErrorCode::kafka_storage_error));
+  MOLDAU_CO_CHECK(co_await slice(chunk, cursor));
   MOLDAU_CO_CHECK(co_await keep_committed(chunk));
   co_return chunk;
 }
 
 // The log does not verify every read, and delivery would give corrupt data a valid new CRC. So this stops at the first
 // batch with an invalid CRC or offset. If no valid batch precedes it, the log is asked to quarantine it.
-Attempt<> Source::slice(Chunk& chunk, OffsetSet::Cursor& wanted) {
+AsyncResult<> Source::slice(Chunk& chunk, OffsetSet::Cursor& cursor) {
   const std::shared_ptr<storage::Log> log = partition_->shared_log();
-  const int64_t from = wanted->first;
+  const int64_t from = cursor->first;
   const std::vector<storage::SegmentPtr> segments = log->segments_between(Offset(from), Offset(from + 1));
   const bool is_dense =
       !segments.empty() && segments[0]->layout().is_dense && Offset(from) < segments[0]->layout().end_offset;
   int64_t end = from;
   protocol::BatchCursor batches(chunk.bytes);
-  for (auto batch = batches.next(); wanted && batch && *batch; batch = batches.next()) {
-    const RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+  for (auto batch = batches.next(); cursor && batch && *batch; batch = batches.next()) {
+    const RecordBatchHeader header = protocol::read_header_any_magic((*batch)->bytes);
     const int64_t base = header.magic < 2 ? end : header.base_offset.value();
     const int64_t next = header.next_offset().value();
     if (next <= end || (base < end && end > from) || (base > end && is_dense)) break;
-    if (wanted->first < next && !protocol::is_crc_right_in_any_magic((*batch)->bytes)) break;
-    while (wanted && wanted->first < base) chunk.skipped.add(take_below(wanted, base));
-    while (wanted && wanted->first < next) {
-      chunk.slices.push_back({take_below(wanted, next), (*batch)->bytes});
-      chunk.takes_long = chunk.takes_long || header.codec() != protocol::Codec::none;
+    if (cursor->first < next && !protocol::is_crc_valid_any_magic((*batch)->bytes)) break;
+    while (cursor && cursor->first < base) chunk.skipped.add(take_below(cursor, base));
+    while (cursor && cursor->first < next) {
+      chunk.slices.push_back({take_below(cursor, next), (*batch)->bytes});
+      chunk.is_expensive = chunk.is_expensive || header.codec() != protocol::Codec::none;
     }
     end = next;
   }
   last_read_ = {from, end};
   if (end > from) co_return result<void, Failure>();
-  const storage::ExaminationTerms options{.should_stop = [this] { return is_stopped_; }};
-  for (const storage::SegmentPtr& segment : segments) (void)co_await log->examine(segment, options);
-  co_return fail(unreadable(from, ErrorCode::corrupt_message));
+  const storage::SegmentVerificationOptions options{.should_stop = [this] { return is_stopped_; }};
+  for (const storage::SegmentPtr& segment : segments) (void)co_await log->verify_segment(segment, options);
+  co_return fail(read_failure(from, ErrorCode::corrupt_message));
 }
 
 // Filters like a read_committed consumer, but without reading the transaction markers: they may be corrupt, or buried
 // among millions of records that are already done.
-Attempt<> Source::keep_committed(Chunk& chunk) const {
+AsyncResult<> Source::keep_committed(Chunk& chunk) const {
   bool has_decided = false;
   std::erase_if(chunk.slices, [&](const BatchSlice& slice) {
-    const RecordBatchHeader header = protocol::read_header_of_any_magic(slice.batch);
+    const RecordBatchHeader header = protocol::read_header_any_magic(slice.batch);
     if (header.is_control()) {
       chunk.skipped.add(slice.offsets);
-    } else if (header.is_transactional() && slice.offsets.first >= undecided_from(header.producer_id)) {
+    } else if (header.is_transactional() && slice.offsets.first >= first_undecided_offset(header.producer_id)) {
       chunk.undecided.emplace_back(header.producer_id, slice.offsets);
     } else {
       has_decided = has_decided || header.is_transactional();
@@ -134,12 +134,12 @@ Attempt<> Source::keep_committed(Chunk& chunk) const {
   const std::shared_ptr<storage::Log> log = partition_->shared_log();
   const int64_t from = chunk.slices.front().offsets.first;
   const auto aborted = co_await log->aborted_between(Offset(from), Offset(chunk.slices.back().offsets.end));
-  if (!aborted) co_return fail(unreadable(from, aborted.error().code));
+  if (!aborted) co_return fail(read_failure(from, aborted.error().code));
   std::erase_if(chunk.slices, [&](const BatchSlice& slice) {
-    const RecordBatchHeader header = protocol::read_header_of_any_magic(slice.batch);
-    const bool is_aborted = std::ranges::any_of(*aborted, [&header](const storage::AbortedTransaction& one) {
-      return one.producer_id == header.producer_id && one.first_offset <= header.base_offset &&
-             header.base_offset <= one.last_offset;
+    const RecordBatchHeader header = protocol::read_header_any_magic(slice.batch);
+    const bool is_aborted = std::ranges::any_of(*aborted, [&header](const storage::AbortedTransaction& transaction) {
+      return transaction.producer_id == header.producer_id && transaction.first_offset <= header.base_offset &&
+             header.base_offset <= transaction.last_offset;
     });
     if (is_aborted) chunk.skipped.add(slice.offsets);
     return is_aborted;

@@ -17,13 +17,13 @@ class Source {
   explicit Source(std::shared_ptr<replicas::Partition> partition)
       : partition_(std::move(partition)),
         leader_epoch_(partition_->leader_epoch()),
-        epoch_start_(partition_->leading()->epoch_start().value()) {}
+        epoch_start_(partition_->leader_state()->epoch_start().value()) {}
 
   // Returns once the log's files are no longer in use. Later reads fail.
   [[nodiscard]] runtime::task<void> stop();
   [[nodiscard]] const bool& is_stopped() const { return is_stopped_; }
   [[nodiscard]] bool may_lead() const {
-    return !is_stopped_ && partition_->leads(LeaderEpoch(leader_epoch_)) && partition_->may_serve_as_leader();
+    return !is_stopped_ && partition_->is_leader_in(LeaderEpoch(leader_epoch_)) && partition_->may_serve_as_leader();
   }
 
   [[nodiscard]] replicas::Partition& partition() const { return *partition_; }
@@ -37,36 +37,36 @@ class Source {
 
   [[nodiscard]] int64_t epoch_start() const { return epoch_start_; }
   // Records the start offset that a previous leader's epoch had in that leader's log.
-  void note_former_epoch(int32_t leader_epoch, int64_t start) { former_epoch_starts_[leader_epoch] = start; }
+  void record_previous_epoch(int32_t leader_epoch, int64_t start) { previous_epoch_starts_[leader_epoch] = start; }
   // Returns the subset of `offsets` at which this log still has the same records that the leader of `leader_epoch` had
   // (KIP-101). Offsets past the divergence point were truncated and may now hold different records, which must not be
   // treated as delivered.
-  [[nodiscard]] delivery::OffsetSet surviving(const delivery::OffsetSet& offsets, int32_t leader_epoch) const;
+  [[nodiscard]] delivery::OffsetSet surviving_offsets(const delivery::OffsetSet& offsets, int32_t leader_epoch) const;
   // Returns the first offset of this producer's earliest transaction whose marker is not yet committed, or INT64_MAX if
   // there is none.
-  [[nodiscard]] int64_t undecided_from(ProducerId producer) const;
+  [[nodiscard]] int64_t first_undecided_offset(ProducerId producer) const;
 
   // Each offset that was read falls into exactly one of these categories.
   struct Chunk {
     Bytes bytes;
     std::vector<delivery::BatchSlice> slices;  // views into `bytes`
-    bool takes_long = false;                   // needs decompression
+    bool is_expensive = false;                 // needs decompression
     delivery::OffsetSet skipped;               // deleted, aborted, or transaction markers
-    delivery::OffsetRange damaged;             // beyond repair
+    delivery::OffsetRange corrupt;             // beyond repair
     std::vector<std::pair<ProducerId, delivery::OffsetRange>> undecided;
   };
   // Reads the next chunk of offsets from `cursor`, which must be below the high watermark, and advances it past them.
-  [[nodiscard]] Attempt<Chunk> read(delivery::OffsetSet::Cursor& wanted);
+  [[nodiscard]] AsyncResult<Chunk> read(delivery::OffsetSet::Cursor& cursor);
 
  private:
-  [[nodiscard]] Attempt<> slice(Chunk& chunk, delivery::OffsetSet::Cursor& wanted);
-  [[nodiscard]] Attempt<> keep_committed(Chunk& chunk) const;
-  [[nodiscard]] Failure unreadable(int64_t offset, protocol::ErrorCode code) const;
+  [[nodiscard]] AsyncResult<> slice(Chunk& chunk, delivery::OffsetSet::Cursor& cursor);
+  [[nodiscard]] AsyncResult<> keep_committed(Chunk& chunk) const;
+  [[nodiscard]] Failure read_failure(int64_t offset, protocol::ErrorCode code) const;
 
   const std::shared_ptr<replicas::Partition> partition_;
   const int32_t leader_epoch_;
   const int64_t epoch_start_;
-  std::map<int32_t, int64_t> former_epoch_starts_;
+  std::map<int32_t, int64_t> previous_epoch_starts_;
   delivery::OffsetRange last_read_;
   uint64_t read_bytes_ = 0;
   bool is_stopped_ = false;

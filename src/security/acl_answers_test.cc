@@ -12,7 +12,7 @@
 namespace moldau::security {
 namespace {
 
-using Texts = std::span<const std::string_view>;
+using Strings = std::span<const std::string_view>;
 constexpr std::string_view names[] = {"*",  "a",      "ab",        "abc",   "abd", "b",
                                       "ba", "orders", "orders-eu", "order", "o",   "z"};
 constexpr std::string_view principals[] = {"User:*", "User:alice", "User:bob", "Group:alice", "User:CN=bob:x,O=y"};
@@ -21,14 +21,14 @@ constexpr std::string_view hosts[] = {
 constexpr std::string_view clients[] = {"10.0.0.1", "10.0.0.3", "10.0.0.9", "0:0:0:0:0:0:0:1"};
 
 // Knuth's linear congruential generator, as in AclAnswers.java.
-class SharedDraw {
+class SharedRandom {
  public:
-  explicit SharedDraw(uint64_t seed) : state_(seed) {}
+  explicit SharedRandom(uint64_t seed) : state_(seed) {}
   int below(int limit) {
     state_ = state_ * 6364136223846793005U + 1442695040888963407U;
     return static_cast<int>(state_ >> 33) % limit;
   }
-  std::string_view of(Texts choices) { return choices[static_cast<size_t>(below(static_cast<int>(choices.size())))]; }
+  std::string_view of(Strings choices) { return choices[static_cast<size_t>(below(static_cast<int>(choices.size())))]; }
   int8_t operation() { return static_cast<int8_t>(3 + below(10)); }
   int8_t type() { return static_cast<int8_t>(2 + below(2)); }
 
@@ -36,7 +36,7 @@ class SharedDraw {
   uint64_t state_;
 };
 
-metadata::Acl draw_acl(SharedDraw& draw, const Uuid& id) {
+metadata::Acl draw_acl(SharedRandom& draw, const Uuid& id) {
   metadata::Acl acl;
   acl.id = id;
   acl.permission_type =
@@ -51,8 +51,8 @@ metadata::Acl draw_acl(SharedDraw& draw, const Uuid& id) {
   return acl;
 }
 
-int answers_to(uint64_t seed) {
-  SharedDraw draw(seed);
+int decisions_for(uint64_t seed) {
+  SharedRandom draw(seed);
   metadata::AuthorizerConfig config;
   if (draw.below(4) == 0) config.super_users = {"User:bob", "Group:x"};
   config.allow_everyone_if_no_acl_found = draw.below(4) == 0;
@@ -62,29 +62,30 @@ int answers_to(uint64_t seed) {
     const Uuid id{1, count};
     acls.insert_or_assign(id, draw_acl(draw, id));
   }
-  authorizer.use(std::make_shared<const AclIndex>(std::move(acls)));
+  authorizer.set_acls(std::make_shared<const AclIndex>(std::move(acls)));
 
-  int answers = 0;
-  for (int question = 0; question < 4; ++question) {
-    std::string_view who = draw.of(principals);
-    if (who == "User:*") who = "User:carol";
-    const Principal principal{std::string(who.substr(0, who.find(':'))), std::string(who.substr(who.find(':') + 1))};
+  int decisions = 0;
+  for (int query = 0; query < 4; ++query) {
+    std::string_view principal_name = draw.of(principals);
+    if (principal_name == "User:*") principal_name = "User:carol";
+    const Principal principal{std::string(principal_name.substr(0, principal_name.find(':'))),
+                              std::string(principal_name.substr(principal_name.find(':') + 1))};
     const Caller caller{&principal, draw.of(clients)};
     const auto operation = static_cast<Operation>(draw.operation());
     const auto type = static_cast<ResourceType>(draw.type());
     const std::string_view name = draw.of(names);
-    const bool may = question == 3 ? authorizer.may_for_any(caller, operation, type)
-                                   : authorizer.may(caller, {operation, type, name, false});
-    if (may) answers |= 1 << question;
+    const bool is_allowed = query == 3 ? authorizer.may_for_any(caller, operation, type)
+                                       : authorizer.may(caller, {operation, type, name, false});
+    if (is_allowed) decisions |= 1 << query;
   }
-  return answers;
+  return decisions;
 }
 
 TEST(AclDecisions, match_apache_kafka) {
   std::ifstream file(std::string(MOLDAU_SOURCE_DIR) + "/src/security/testdata/acl_answers.txt");
   uint64_t seed = 0;
   for (char digit = 0; file >> digit; ++seed)
-    ASSERT_EQ(answers_to(seed), std::stoi(std::string(1, digit), nullptr, 16)) << "set " << seed;
+    ASSERT_EQ(decisions_for(seed), std::stoi(std::string(1, digit), nullptr, 16)) << "set " << seed;
   EXPECT_EQ(seed, 10'000U);
 }
 

@@ -32,7 +32,7 @@ bool AclAuthorizer::may(const Caller& caller, const Action& action) const {
     if (verdict == Verdict::allowed || (verdict == Verdict::no_acls && allows_without_acls_)) return true;
   }
   if (!action.log_if_denied) return false;
-  log_.add(caller, action, [&] { return reason_against(caller, action); });
+  log_.add(caller, action, [&] { return denial_reason(caller, action); });
   if (count_denial_) count_denial_(caller.api);
   return false;
 }
@@ -43,7 +43,7 @@ bool AclAuthorizer::may_for_any(const Caller& caller, Operation operation, Resou
   return acls_ != nullptr && acls_->allows_any(caller, operation, type);
 }
 
-std::string AclAuthorizer::reason_against(const Caller& caller, const Action& action) const {
+std::string AclAuthorizer::denial_reason(const Caller& caller, const Action& action) const {
   if (acls_ == nullptr) return "the ACLs are not loaded yet, and the principal is not in super.users";
   if (const metadata::Acl* acl = acls_->denying_acl(caller, action))
     return "there is an ACL to " + metadata::describe_acl(*acl);

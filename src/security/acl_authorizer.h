@@ -21,11 +21,11 @@ class AclAuthorizer final : public Authorizer {
 
   [[nodiscard]] bool may(const Caller& caller, const Action& action) const override;
   [[nodiscard]] bool may_for_any(const Caller& caller, Operation operation, ResourceType type) const override;
-  void use(std::shared_ptr<const AclIndex> acls) override { acls_ = std::move(acls); }
+  void set_acls(std::shared_ptr<const AclIndex> acls) override { acls_ = std::move(acls); }
 
  private:
   [[nodiscard]] bool is_super_user(const Principal& principal) const;
-  [[nodiscard]] std::string reason_against(const Caller& caller, const Action& action) const;
+  [[nodiscard]] std::string denial_reason(const Caller& caller, const Action& action) const;
 
   std::vector<Principal> super_users_;
   bool allows_without_acls_;

@@ -57,9 +57,9 @@ class AclIndex {
     Rules literal;
     Rules prefixed;
   };
-  struct OfType {
+  struct TypeIndex {
     std::vector<Entry> entries;  // sorted by name
-    Rules everywhere;            // rules for the literal `*`
+    Rules wildcard;              // rules for the literal `*`
   };
   struct PrincipalName {
     std::string_view type;
@@ -72,12 +72,12 @@ class AclIndex {
     }
   };
   // A caller, resolved to the principal and host ids that the rules use.
-  struct Who {
+  struct ResolvedCaller {
     uint32_t principal;
     uint32_t host;
     IpAddress address;
   };
-  struct Rights {
+  struct Permissions {
     uint32_t allowed = 0;
     uint32_t denied = 0;
   };
@@ -85,16 +85,16 @@ class AclIndex {
 
   [[nodiscard]] Row row_of(const metadata::Acl& acl, std::map<Subnet, uint32_t>& subnets);
   void add_entries(std::span<const Row> rows);
-  [[nodiscard]] Who find(const Caller& caller) const;
-  void add_rights(Rules rules, const Who& who, Rights& rights) const;
-  [[nodiscard]] Rights rights_in(Rules rules, const Who& who) const;
+  [[nodiscard]] ResolvedCaller find(const Caller& caller) const;
+  void add_permissions(Rules rules, const ResolvedCaller& resolved, Permissions& permissions) const;
+  [[nodiscard]] Permissions permissions_in(Rules rules, const ResolvedCaller& resolved) const;
 
   Acls acls_;  // owns all names
   std::unordered_map<PrincipalName, uint32_t, PrincipalHash> principals_;
   std::map<IpAddress, uint32_t> hosts_;
   std::vector<Subnet> subnets_;
   std::vector<Rule> rules_;
-  std::array<OfType, 8> types_;  // by ResourceType
+  std::array<TypeIndex, 8> types_;  // by ResourceType
 };
 
 }  // namespace moldau::security

@@ -10,7 +10,7 @@
 namespace moldau::security {
 namespace {
 
-AclIndex::Acls acls_of_teams(int64_t count) {
+AclIndex::Acls team_acls(int64_t count) {
   AclIndex::Acls acls;
   for (int64_t i = 0; i < count; ++i) {
     metadata::Acl acl;
@@ -29,17 +29,18 @@ AclIndex::Acls acls_of_teams(int64_t count) {
 
 void decide(benchmark::State& state) {
   AclAuthorizer authorizer({.super_users = {"User:admin"}, .allow_everyone_if_no_acl_found = true}, [] { return 0; });
-  authorizer.use(std::make_shared<const AclIndex>(acls_of_teams(state.range(0))));
+  authorizer.set_acls(std::make_shared<const AclIndex>(team_acls(state.range(0))));
   const Principal principal{"User", "service-20"};
   const Caller caller{&principal, "10.1.2.3"};
   for ([[maybe_unused]] auto _ : state) {
-    const bool may = authorizer.may(caller, {Operation::write, ResourceType::topic, "team-52.stream-0.eu", true});
-    if (!may) state.SkipWithError("denied");
+    const bool is_allowed =
+        authorizer.may(caller, {Operation::write, ResourceType::topic, "team-52.stream-0.eu", true});
+    if (!is_allowed) state.SkipWithError("denied");
   }
 }
 
 void build_index(benchmark::State& state) {
-  const AclIndex::Acls acls = acls_of_teams(state.range(0));
+  const AclIndex::Acls acls = team_acls(state.range(0));
   for ([[maybe_unused]] auto _ : state) benchmark::DoNotOptimize(AclIndex(acls));
 }
 

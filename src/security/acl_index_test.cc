@@ -42,8 +42,8 @@ constexpr auto prefixed = AclPattern::prefixed;
 
 int8_t code(Operation operation) { return static_cast<int8_t>(operation); }
 
-Verdict ask(const AclIndex& index, std::string user, Operation operation, std::string_view topic,
-            std::string_view host = "10.0.0.1") {
+Verdict verdict_for(const AclIndex& index, std::string user, Operation operation, std::string_view topic,
+                    std::string_view host = "10.0.0.1") {
   const Principal principal{"User", std::move(user)};
   return index.decide({&principal, host}, {operation, ResourceType::topic, topic});
 }
@@ -53,10 +53,10 @@ TEST(AclIndex, deny_takes_precedence) {
                              .add(allow, "User:alice", everything, literal, "orders")
                              .add(deny, "User:*", code(write), prefixed, "ord")
                              .index();
-  EXPECT_EQ(ask(index, "alice", write, "orders"), Verdict::denied);
-  EXPECT_EQ(ask(index, "alice", read, "orders"), Verdict::allowed);
-  EXPECT_EQ(ask(index, "bob", read, "orders"), Verdict::not_allowed);
-  EXPECT_EQ(ask(index, "bob", read, "payments"), Verdict::no_acls);
+  EXPECT_EQ(verdict_for(index, "alice", write, "orders"), Verdict::denied);
+  EXPECT_EQ(verdict_for(index, "alice", read, "orders"), Verdict::allowed);
+  EXPECT_EQ(verdict_for(index, "bob", read, "orders"), Verdict::not_allowed);
+  EXPECT_EQ(verdict_for(index, "bob", read, "payments"), Verdict::no_acls);
 }
 
 TEST(AclIndex, all_matching_prefixes_apply) {
@@ -66,10 +66,10 @@ TEST(AclIndex, all_matching_prefixes_apply) {
                              .add(allow, "User:carol", code(read), prefixed, "abc")
                              .add(allow, "User:dave", code(read), prefixed, "abb")
                              .index();
-  EXPECT_EQ(ask(index, "alice", read, "abcd"), Verdict::allowed);
-  EXPECT_EQ(ask(index, "bob", read, "abcd"), Verdict::not_allowed);
-  EXPECT_EQ(ask(index, "carol", read, "abcd"), Verdict::allowed);
-  EXPECT_EQ(ask(index, "dave", read, "abcd"), Verdict::not_allowed);
+  EXPECT_EQ(verdict_for(index, "alice", read, "abcd"), Verdict::allowed);
+  EXPECT_EQ(verdict_for(index, "bob", read, "abcd"), Verdict::not_allowed);
+  EXPECT_EQ(verdict_for(index, "carol", read, "abcd"), Verdict::allowed);
+  EXPECT_EQ(verdict_for(index, "dave", read, "abcd"), Verdict::not_allowed);
 }
 
 TEST(AclIndex, hosts_are_addresses_or_subnets) {
@@ -79,12 +79,12 @@ TEST(AclIndex, hosts_are_addresses_or_subnets) {
                              .add(allow, "User:*", code(read), literal, "t", "::1")
                              .add(allow, "User:*", code(read), literal, "t", "client.example.com")
                              .index();
-  EXPECT_EQ(ask(index, "x", read, "t", "10.1.9.9"), Verdict::allowed);
-  EXPECT_EQ(ask(index, "x", read, "t", "::ffff:10.1.9.9"), Verdict::allowed);
-  EXPECT_EQ(ask(index, "x", read, "t", "10.1.0.7"), Verdict::denied);
-  EXPECT_EQ(ask(index, "x", read, "t", "10.2.0.7"), Verdict::not_allowed);
-  EXPECT_EQ(ask(index, "x", read, "t", "0:0:0:0:0:0:0:1"), Verdict::allowed);
-  EXPECT_EQ(ask(index, "x", read, "t", ""), Verdict::not_allowed);
+  EXPECT_EQ(verdict_for(index, "x", read, "t", "10.1.9.9"), Verdict::allowed);
+  EXPECT_EQ(verdict_for(index, "x", read, "t", "::ffff:10.1.9.9"), Verdict::allowed);
+  EXPECT_EQ(verdict_for(index, "x", read, "t", "10.1.0.7"), Verdict::denied);
+  EXPECT_EQ(verdict_for(index, "x", read, "t", "10.2.0.7"), Verdict::not_allowed);
+  EXPECT_EQ(verdict_for(index, "x", read, "t", "0:0:0:0:0:0:0:1"), Verdict::allowed);
+  EXPECT_EQ(verdict_for(index, "x", read, "t", ""), Verdict::not_allowed);
 }
 
 TEST(AclIndex, unknown_operations_and_permission_types_grant_nothing) {
@@ -93,13 +93,13 @@ TEST(AclIndex, unknown_operations_and_permission_types_grant_nothing) {
                              .add(static_cast<AclPermission>(9), "User:*", code(write), literal, "t")
                              .index();
   for (const Operation operation : {read, write, describe})
-    EXPECT_NE(ask(index, "x", operation, "t"), Verdict::allowed);
+    EXPECT_NE(verdict_for(index, "x", operation, "t"), Verdict::allowed);
 }
 
 // Draws from a small set of names, so that rules overlap.
-class Draw {
+class RandomChoice {
  public:
-  explicit Draw(uint64_t seed) : random_(seed) {}
+  explicit RandomChoice(uint64_t seed) : random_(seed) {}
   template <class T>
   T of(std::initializer_list<T> choices) {
     return choices.begin()[random_() % choices.size()];
@@ -116,16 +116,18 @@ class Draw {
   std::mt19937_64 random_;
 };
 
-Verdict plain_decision(const AclIndex::Acls& acls, const Caller& caller, const Action& action) {
+Verdict reference_decision(const AclIndex::Acls& acls, const Caller& caller, const Action& action) {
   const Principal anybody{"User", "anybody"};
   Verdict verdict = Verdict::no_acls;
   for (const auto& [id, acl] : acls) {
     Acl for_all = acl;
     for_all.principal = "User:*";
     for_all.host = "*";
-    if (!is_about(for_all, {&anybody, ""}, action.resource, action.name)) continue;
+    if (!matches_caller_and_resource(for_all, {&anybody, ""}, action.resource, action.name)) continue;
     if (verdict == Verdict::no_acls) verdict = Verdict::not_allowed;
-    if (!is_about(acl, caller, action.resource, action.name) || !is_for(acl, action.operation)) continue;
+    if (!matches_caller_and_resource(acl, caller, action.resource, action.name) ||
+        !matches_operation(acl, action.operation))
+      continue;
     if (acl.permission_type == static_cast<int8_t>(deny)) return Verdict::denied;
     verdict = Verdict::allowed;
   }
@@ -135,7 +137,7 @@ Verdict plain_decision(const AclIndex::Acls& acls, const Caller& caller, const A
 TEST(AclIndex, matches_the_reference_implementation) {
   std::array<int, 4> seen{};
   for (uint64_t seed = 0; seed < 300; ++seed) {
-    Draw draw(seed);
+    RandomChoice draw(seed);
     Rules rules;
     for (size_t count = seed % 24; count > 0; --count)
       rules.add(draw.of({allow, allow, deny}),
@@ -152,7 +154,7 @@ TEST(AclIndex, matches_the_reference_implementation) {
       const Action action{draw.operation(), draw.type(), name};
       const Verdict verdict = index.decide(caller, action);
       ++seen[static_cast<size_t>(verdict)];
-      ASSERT_EQ(verdict, plain_decision(rules.acls(), caller, action)) << "seed " << seed << ", " << name;
+      ASSERT_EQ(verdict, reference_decision(rules.acls(), caller, action)) << "seed " << seed << ", " << name;
       ASSERT_EQ(index.denying_acl(caller, action) != nullptr, verdict == Verdict::denied);
     }
   }

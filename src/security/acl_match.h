@@ -8,13 +8,14 @@
 namespace moldau::security {
 
 // Whether the ACL matches this principal, host and resource.
-[[nodiscard]] bool is_about(const metadata::Acl& acl, const Caller& caller, ResourceType type, std::string_view name);
+[[nodiscard]] bool matches_caller_and_resource(const metadata::Acl& acl, const Caller& caller, ResourceType type,
+                                               std::string_view name);
 // Whether the ACL covers the operation. Allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, and allowing
 // ALTER_CONFIGS implies DESCRIBE_CONFIGS. DENY ACLs have no such implications.
-[[nodiscard]] bool is_for(const metadata::Acl& acl, Operation operation);
+[[nodiscard]] bool matches_operation(const metadata::Acl& acl, Operation operation);
 
 // The bit mask of operations that imply `operation`, including itself.
-[[nodiscard]] constexpr uint32_t permitting(Operation operation) {
+[[nodiscard]] constexpr uint32_t operations_implying(Operation operation) {
   constexpr auto bits = [](auto... operations) { return (0U | ... | (1U << static_cast<int>(operations))); };
   using enum Operation;
   if (operation == describe) return bits(describe, read, write, delete_, alter);

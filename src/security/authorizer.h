@@ -35,7 +35,7 @@ class Authorizer {
   // Whether the caller may perform the operation on at least one resource of this type, existing or not (KIP-679).
   [[nodiscard]] virtual bool may_for_any(const Caller& caller, Operation operation, ResourceType type) const = 0;
   // Replaces the ACLs.
-  virtual void use(std::shared_ptr<const AclIndex> /*acls*/) {}
+  virtual void set_acls(std::shared_ptr<const AclIndex> /*acls*/) {}
 };
 
 // Allows everything, like Kafka without authorizer.class.name.

@@ -22,7 +22,7 @@ class DenialLog {
   void add(const Caller& caller, const Action& action, const std::function<std::string()>& reason);
 
  private:
-  LineLimit limit_;
+  LogRateLimiter limit_;
 };
 
 }  // namespace moldau::security

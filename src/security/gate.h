@@ -4,8 +4,8 @@
 // check returns an Authorized, which cannot be created in any other way. All functions that access partitions, groups,
 // the quorum or disks require an Authorized, so a handler that forgets its check does not compile.
 //
-// A Gate is small, copied by value, and does not allocate, except in sift(). It and the names in its results are valid
-// as long as the request.
+// A Gate is small, copied by value, and does not allocate, except in filter_authorized(). It and the names in its
+// results are valid as long as the request.
 #pragma once
 
 #include <algorithm>
@@ -21,7 +21,7 @@
 
 namespace moldau::security {
 
-// Permission for one operation on one resource, or on all resources that Gate::sift kept.
+// Permission for one operation on one resource, or on all resources that Gate::filter_authorized kept.
 class Authorized {
  public:
   [[nodiscard]] Operation operation() const { return operation_; }
@@ -49,7 +49,7 @@ struct Resource {
 
 // The result of filtering a request's resources by authorization.
 template <class T>
-struct Sifted {
+struct Filtered {
   Authorized kept;        // covers everything that was kept
   std::vector<T> denied;  // in request order
 };
@@ -89,21 +89,21 @@ class Gate {
   // Removes from `items` everything that the caller is not authorized for. `resource_of` returns an item's Resource, or
   // nullopt if no check is needed because the item will be rejected for another reason.
   template <Operation operation, class T, class ResourceOf>
-  [[nodiscard]] Sifted<T> sift(std::vector<T>& things, ResourceOf resource_of) const {
-    Sifted<T> sifted{Authorized(operation, ResourceType::cluster, {}), {}};
-    auto kept_end = things.begin();
-    for (auto at = things.begin(); at != things.end(); ++at) {
-      const std::optional<Resource> resource = resource_of(std::as_const(*at));
+  [[nodiscard]] Filtered<T> filter_authorized(std::vector<T>& items, ResourceOf resource_of) const {
+    Filtered<T> filtered{Authorized(operation, ResourceType::cluster, {}), {}};
+    auto kept_end = items.begin();
+    for (auto it = items.begin(); it != items.end(); ++it) {
+      const std::optional<Resource> resource = resource_of(std::as_const(*it));
       MOLDAU_ASSERT(!resource || lists_check(operation, resource->type));
       if (resource && !authorizer_->may(caller_, {operation, resource->type, resource->name, true})) {
-        sifted.denied.push_back(std::move(*at));
+        filtered.denied.push_back(std::move(*it));
         continue;
       }
-      if (kept_end != at) *kept_end = std::move(*at);
+      if (kept_end != it) *kept_end = std::move(*it);
       ++kept_end;
     }
-    things.erase(kept_end, things.end());
-    return sifted;
+    items.erase(kept_end, items.end());
+    return filtered;
   }
 
   // The operations on the resource that the caller is authorized for, as a bit field (KIP-430).

@@ -17,7 +17,7 @@
 
 namespace moldau::security {
 
-using Begin = decltype(SaslMechanism::begin);
+using ExchangeFactory = decltype(SaslMechanism::begin);
 
 static constexpr std::string_view built_in_login_modules[] = {
     "org.apache.kafka.common.security.plain.PlainLoginModule",
@@ -28,14 +28,14 @@ static constexpr std::string_view built_in_login_modules[] = {
 metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string_view listener_name,
                                   std::string_view mechanism) {
   metadata::ConfigMap settings = config;
-  const std::string of_listener = fmt::format("listener.name.{}.", lower_case(listener_name));
-  for (const std::string& prefix : {of_listener, fmt::format("{}{}.", of_listener, lower_case(mechanism))})
-    for (auto at = config.lower_bound(prefix); at != config.end() && at->first.starts_with(prefix); ++at) {
-      std::string name = at->first.substr(prefix.size());
+  const std::string listener_prefix = fmt::format("listener.name.{}.", lower_case(listener_name));
+  for (const std::string& prefix : {listener_prefix, fmt::format("{}{}.", listener_prefix, lower_case(mechanism))})
+    for (auto it = config.lower_bound(prefix); it != config.end() && it->first.starts_with(prefix); ++it) {
+      std::string name = it->first.substr(prefix.size());
       // Prefixed values have been validated only where Kafka supports that prefix for the key.
       const metadata::ConfigKey* key = metadata::find_node_key(name);
-      if (key == nullptr || metadata::parse_config_value(*key, at->second))
-        settings.insert_or_assign(std::move(name), at->second);
+      if (key == nullptr || metadata::parse_config_value(*key, it->second))
+        settings.insert_or_assign(std::move(name), it->second);
     }
   return settings;
 }
@@ -45,7 +45,7 @@ result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& con
   const std::string key =
       fmt::format("listener.name.{}.{}.sasl.jaas.config", lower_case(listener_name), lower_case(mechanism));
   const metadata::ConfigMap settings = sasl_settings(config, listener_name, mechanism);
-  const std::string* text = metadata::find_given(settings, "sasl.jaas.config");
+  const std::string* text = metadata::find_raw_value(settings, "sasl.jaas.config");
   if (text == nullptr) return fail(fmt::format("{}: not set, {}", key, if_missing));
   auto login = sasl::parse_jaas_config(*text);
   if (!login) return fail(fmt::format("{}: {}", key, login.error()));
@@ -58,7 +58,8 @@ result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& con
 }
 
 // The node's keytab and principal are login module options.
-static result<Begin, std::string> begin_gssapi(const metadata::ConfigMap& config, std::string_view listener_name) {
+static result<ExchangeFactory, std::string> begin_gssapi(const metadata::ConfigMap& config,
+                                                         std::string_view listener_name) {
   MOLDAU_TRY(const sasl::LoginModule module,
              read_login(config, listener_name, sasl::gssapi_mechanism,
                         "but GSSAPI needs the node's keytab there: com.sun.security.auth.module.Krb5LoginModule "
@@ -74,7 +75,8 @@ static result<Begin, std::string> begin_gssapi(const metadata::ConfigMap& config
 }
 
 // Users are defined as login module options: user_NAME="PASSWORD".
-static result<Begin, std::string> begin_plain(const metadata::ConfigMap& config, std::string_view listener_name) {
+static result<ExchangeFactory, std::string> begin_plain(const metadata::ConfigMap& config,
+                                                        std::string_view listener_name) {
   MOLDAU_TRY(sasl::LoginModule module,
              read_login(config, listener_name, sasl::plain_mechanism,
                         "so no client could authenticate with PLAIN: define the users there, as in "
@@ -91,8 +93,9 @@ static result<Begin, std::string> begin_plain(const metadata::ConfigMap& config,
   };
 }
 
-static Begin begin_scram(sasl::ScramMechanism mechanism, std::function<std::string()> cluster_id,
-                         std::function<int64_t()> wall_clock_ms, std::string token_secret, std::string node_password) {
+static ExchangeFactory begin_scram(sasl::ScramMechanism mechanism, std::function<std::string()> cluster_id,
+                                   std::function<int64_t()> wall_clock_ms, std::string token_secret,
+                                   std::string node_password) {
   return [mechanism, cluster_id = std::move(cluster_id), wall_clock_ms = std::move(wall_clock_ms),
           token_secret = std::move(token_secret),
           node_password = std::move(node_password)](metadata::MetadataImagePtr image) {
@@ -130,18 +133,18 @@ static Begin begin_scram(sasl::ScramMechanism mechanism, std::function<std::stri
 result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMap& config,
                                                         std::string_view listener_name,
                                                         std::function<std::string()> cluster_id,
-                                                        const SaslSurroundings& node) {
+                                                        const SaslEnvironment& node) {
   // The key to report in errors: the listener-prefixed key if it is set, otherwise the plain key.
   const auto setting = [&](std::string_view key) {
     std::string prefixed = fmt::format("listener.name.{}.{}", lower_case(listener_name), key);
-    return metadata::find_given(config, prefixed) == nullptr ? std::string(key) : std::move(prefixed);
+    return metadata::find_raw_value(config, prefixed) == nullptr ? std::string(key) : std::move(prefixed);
   };
-  const metadata::ConfigMap of_listener = sasl_settings(config, listener_name, "");
+  const metadata::ConfigMap listener_config = sasl_settings(config, listener_name, "");
   SaslListener listener;
   listener.max_receive_bytes =
-      static_cast<uint32_t>(metadata::node_integer(of_listener, "sasl.server.max.receive.size"));
+      static_cast<uint32_t>(metadata::node_integer(listener_config, "sasl.server.max.receive.size"));
   listener.failed_authentication_delay_ms = metadata::node_integer(config, "connection.failed.authentication.delay.ms");
-  for (const std::string& name : metadata::node_list(of_listener, "sasl.enabled.mechanisms")) {
+  for (const std::string& name : metadata::node_list(listener_config, "sasl.enabled.mechanisms")) {
     SaslMechanism mechanism{.name = name, .begin = {}};
     const metadata::ConfigMap settings = sasl_settings(config, listener_name, name);
     const auto node_login = read_login(config, listener_name, name, "");
@@ -149,7 +152,7 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
     if (const auto scram = sasl::find_scram_mechanism(name)) {
       const auto node_password = node_login ? node_login->option("password") : std::nullopt;
       mechanism.begin = begin_scram(*scram, cluster_id, node.wall_clock_ms,
-                                    metadata::node_text(config, "delegation.token.secret.key"),
+                                    metadata::node_string(config, "delegation.token.secret.key"),
                                     std::string(node_password.value_or("")));
     } else if (name == sasl::plain_mechanism) {
       MOLDAU_TRY(mechanism.begin, begin_plain(config, listener_name));
@@ -172,8 +175,8 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
   return std::make_shared<const SaslListener>(std::move(listener));
 }
 
-result<void, std::string> check_mechanism_of_nodes(const SaslListener& listener, std::string_view listener_name,
-                                                   std::string_view key, const std::string& mechanism) {
+result<void, std::string> check_inter_node_mechanism(const SaslListener& listener, std::string_view listener_name,
+                                                     std::string_view key, const std::string& mechanism) {
   if (listener.find(mechanism) != nullptr) return {};
   return fail(
       fmt::format("{}: nodes would authenticate on listener {} with {}, which is not enabled there. Set this key to "

@@ -12,7 +12,7 @@
 namespace moldau::security {
 
 // Node services that some mechanisms need. Without them, the mechanism is rejected or its authentications fail.
-struct SaslSurroundings {
+struct SaslEnvironment {
   std::function<int64_t()> wall_clock_ms;  // for delegation tokens
   // For OAUTHBEARER: starts an exchange that uses the keys of the listener's identity provider.
   std::function<std::unique_ptr<sasl::ServerExchange>()> begin_oauthbearer;
@@ -24,13 +24,13 @@ struct SaslSurroundings {
 [[nodiscard]] result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMap& config,
                                                                       std::string_view listener_name,
                                                                       std::function<std::string()> cluster_id,
-                                                                      const SaslSurroundings& node = {});
+                                                                      const SaslEnvironment& node = {});
 
 // Fails if `mechanism`, configured by `key`, is not enabled on the listener: nodes could not authenticate to each
 // other.
-[[nodiscard]] result<void, std::string> check_mechanism_of_nodes(const SaslListener& listener,
-                                                                 std::string_view listener_name, std::string_view key,
-                                                                 const std::string& mechanism);
+[[nodiscard]] result<void, std::string> check_inter_node_mechanism(const SaslListener& listener,
+                                                                   std::string_view listener_name, std::string_view key,
+                                                                   const std::string& mechanism);
 
 // Returns the effective configs under unprefixed keys. Mechanism-level values override listener-level values, which
 // override the node's.

@@ -35,7 +35,7 @@ class PrincipalMapping {
   struct Rule {
     std::shared_ptr<const re2::RE2> pattern;  // null: DEFAULT
     std::string replacement;
-    Case letters = Case::as_is;
+    Case letter_case = Case::as_is;
   };
   static std::string replace_all(const Rule& rule, const std::string& name);
 

@@ -12,7 +12,8 @@ namespace moldau::security {
 using protocol::ApiKey;
 using protocol::ErrorCode;
 
-static constexpr int64_t longest_lifetime_ms = int64_t{100} * 365 * 86'400'000;  // longer lifetimes count as unlimited
+static constexpr int64_t max_session_lifetime_ms =
+    int64_t{100} * 365 * 86'400'000;  // longer lifetimes count as unlimited
 
 const SaslMechanism* SaslListener::find(std::string_view name) const {
   const auto found = std::ranges::find(mechanisms, name, &SaslMechanism::name);
@@ -41,7 +42,7 @@ ErrorCode SaslSession::begin(const std::string& mechanism, int16_t version, meta
   }
   if (found == nullptr) return ErrorCode::unsupported_sasl_mechanism;
   mechanism_ = mechanism;
-  has_bare_tokens_ = version == 0;
+  uses_raw_tokens_ = version == 0;
   users_ = users;
   exchange_ = found->begin(std::move(users));
   return ErrorCode::none;
@@ -49,28 +50,28 @@ ErrorCode SaslSession::begin(const std::string& mechanism, int16_t version, meta
 
 // Whether the client's credential was removed or replaced since the exchange started.
 static bool is_outdated(const sasl::Identity& identity, const std::string& mechanism,
-                        const metadata::MetadataImage& then, const metadata::MetadataImage& now) {
+                        const metadata::MetadataImage& initial_image, const metadata::MetadataImage& now) {
   if (!identity.token_id.empty()) return now.delegation_tokens.find(identity.token_id) == nullptr;
   const auto scram = sasl::find_scram_mechanism(mechanism);
   if (!scram) return false;
   const metadata::ScramKey key{static_cast<int8_t>(*scram), identity.user};
-  const metadata::ScramCredential* before = then.scram_credentials.find(key);
+  const metadata::ScramCredential* before = initial_image.scram_credentials.find(key);
   const metadata::ScramCredential* after = now.scram_credentials.find(key);
   return before != nullptr && (after == nullptr || after->stored_key != before->stored_key);
 }
 
-result<SaslSession::Progress, sasl::Failure> SaslSession::take(ByteView token, const Now& now) {
+result<SaslSession::Progress, sasl::Failure> SaslSession::evaluate(ByteView token, const Now& now) {
   auto step = exchange_->step(token);
   if (!step) return fail(std::move(step).error());
-  Progress progress{.answer = std::move(step->answer)};
+  Progress progress{.challenge = std::move(step->challenge)};
   if (!step->identity) return progress;
   exchange_ = nullptr;
-  const metadata::MetadataImagePtr then = std::exchange(users_, nullptr);
-  if (now.users != nullptr && is_outdated(*step->identity, mechanism_, *then, *now.users))
+  const metadata::MetadataImagePtr initial_image = std::exchange(users_, nullptr);
+  if (now.users != nullptr && is_outdated(*step->identity, mechanism_, *initial_image, *now.users))
     return fail(sasl::Failure{
-        .for_client =
+        .client_message =
             "Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism_,
-        .for_log = "the credentials of " + step->identity->user + " changed during authentication"});
+        .log_message = "the credentials of " + step->identity->user + " changed during authentication"});
   auto lifetime_ms = accept(std::move(*step->identity), now);
   if (!lifetime_ms) return fail(std::move(lifetime_ms).error());
   progress.session_lifetime_ms = *lifetime_ms;
@@ -78,11 +79,11 @@ result<SaslSession::Progress, sasl::Failure> SaslSession::take(ByteView token, c
 }
 
 result<int64_t, sasl::Failure> SaslSession::accept(sasl::Identity identity, const Now& now) {
-  Principal principal{.name = std::move(identity.user), .is_by_token = identity.is_by_token};
+  Principal principal{.name = std::move(identity.user), .is_token_authenticated = identity.is_token_authenticated};
   if (principal_ && *principal_ != principal) {
-    const std::string why = fmt::format("Cannot change principals during re-authentication from {}:{}: {}:{}",
-                                        principal_->type, principal_->name, principal.type, principal.name);
-    return fail(sasl::Failure{.for_client = why, .for_log = why});
+    const std::string reason = fmt::format("Cannot change principals during re-authentication from {}:{}: {}:{}",
+                                           principal_->type, principal_->name, principal.type, principal.name);
+    return fail(sasl::Failure{.client_message = reason, .log_message = reason});
   }
   principal_ = std::move(principal);
   expires_us_.reset();
@@ -90,7 +91,7 @@ result<int64_t, sasl::Failure> SaslSession::accept(sasl::Identity identity, cons
   int64_t lifetime_ms = max_reauth_ms > 0 ? max_reauth_ms : INT64_MAX;
   if (identity.expires_at_ms)
     lifetime_ms = std::min(lifetime_ms, std::max<int64_t>(*identity.expires_at_ms - now.wall_clock_ms, 0));
-  if (lifetime_ms > longest_lifetime_ms) return 0;
+  if (lifetime_ms > max_session_lifetime_ms) return 0;
   expires_us_ = now.clock_us + lifetime_ms * 1000;
   return lifetime_ms;
 }

@@ -41,7 +41,7 @@ class SaslSession {
   [[nodiscard]] bool may_send(protocol::ApiKey api, int64_t clock_us) const;
   [[nodiscard]] bool is_exchanging() const { return exchange_ != nullptr; }
   // Whether the next frame is a raw SASL token with no request header, as after SaslHandshake v0.
-  [[nodiscard]] bool expects_bare_token() const { return exchange_ != nullptr && has_bare_tokens_; }
+  [[nodiscard]] bool expects_raw_token() const { return exchange_ != nullptr && uses_raw_tokens_; }
 
   // Handles SaslHandshake. After an error the connection must be closed, with one exception: an authenticated client
   // whose session never expires gets ILLEGAL_SASL_STATE and may continue.
@@ -49,11 +49,11 @@ class SaslSession {
                                           metadata::MetadataImagePtr users);
 
   struct Progress {
-    Bytes answer;
+    Bytes challenge;
     int64_t session_lifetime_ms = 0;  // 0: no limit, or not authenticated yet
   };
   // Processes a token from the client. After a failure the connection must be closed.
-  [[nodiscard]] result<Progress, sasl::Failure> take(ByteView token, const Now& now);
+  [[nodiscard]] result<Progress, sasl::Failure> evaluate(ByteView token, const Now& now);
   // Whether evaluate() may block on file I/O or compute for milliseconds, and so must not run on a shard.
   [[nodiscard]] bool may_block() const { return exchange_ != nullptr && exchange_->may_block(); }
 
@@ -67,7 +67,7 @@ class SaslSession {
   std::unique_ptr<sasl::ServerExchange> exchange_;  // non-null while an exchange is in progress
   metadata::MetadataImagePtr users_;                // the image at the start of the exchange
   std::string mechanism_;
-  bool has_bare_tokens_ = false;
+  bool uses_raw_tokens_ = false;
   std::optional<Principal> principal_;
   std::optional<int64_t> expires_us_;
 };

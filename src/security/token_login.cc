@@ -14,7 +14,7 @@ std::optional<sasl::ScramUser> find_token_user(const metadata::MetadataImage& im
   if (expires_at_ms < now_ms) return std::nullopt;
   return sasl::ScramUser{.identity = {.user = token->owner.substr(token->owner.find(':') + 1),
                                       .expires_at_ms = expires_at_ms,
-                                      .is_by_token = true,
+                                      .is_token_authenticated = true,
                                       .token_id = token_id},
                          .keys = {},
                          .password = sasl::token_password(secret_key, token_id)};

@@ -28,12 +28,12 @@ struct TokenLogin : testing::Test {
                              },
                              {"decoy"});
     sasl::ScramClient client(mechanism, "id", password, true);
-    const auto challenge = server.step(client.step({})->answer);
+    const auto challenge = server.step(client.step({})->response);
     if (!challenge) return std::nullopt;
-    const auto proof = client.step(challenge->answer);
+    const auto proof = client.step(challenge->challenge);
     if (!proof) return std::nullopt;
-    const auto answer = server.step(proof->answer);
-    return answer ? answer->identity : std::nullopt;
+    const auto step = server.step(proof->response);
+    return step ? step->identity : std::nullopt;
   }
 };
 
@@ -42,25 +42,25 @@ TEST_F(TokenLogin, authenticates_as_the_owner_until_the_token_expires) {
   ASSERT_TRUE(identity);
   EXPECT_EQ(identity->user, "al:ice");
   EXPECT_EQ(identity->expires_at_ms, expires_ms);
-  EXPECT_TRUE(identity->is_by_token);
+  EXPECT_TRUE(identity->is_token_authenticated);
 }
 
 // Key derivation takes milliseconds, so it runs off the shard, and only after the client has sent its proof.
 TEST_F(TokenLogin, does_not_reveal_which_tokens_exist) {
-  std::vector<std::string> answers;
+  std::vector<std::string> challenges;
   for (const bool exists : {true, false}) {
     if (!exists) image.delegation_tokens.erase("id");
     sasl::ScramServer server(
         sasl::ScramMechanism::sha512,
         [&](const std::string& name, bool) { return find_token_user(image, name, "secret", expires_ms); }, {"decoy"});
     EXPECT_FALSE(server.may_block());
-    const auto answer = server.step(as_bytes("n,,n=id,r=abc,tokenauth=true"));
-    ASSERT_TRUE(answer);
-    const std::string text(as_text(answer->answer));
-    answers.push_back(text.substr(text.find(",s=")));
+    const auto step = server.step(as_bytes("n,,n=id,r=abc,tokenauth=true"));
+    ASSERT_TRUE(step);
+    const std::string text(as_text(step->challenge));
+    challenges.push_back(text.substr(text.find(",s=")));
     EXPECT_EQ(server.may_block(), exists);
   }
-  EXPECT_EQ(answers[0], answers[1]);
+  EXPECT_EQ(challenges[0], challenges[1]);
 }
 
 TEST_F(TokenLogin, requires_the_hmac_of_an_unexpired_token) {

@@ -25,10 +25,11 @@ namespace moldau::server {
 class Acceptor {
  public:
   // Called on the shard that the connection was assigned to.
-  using Serve = std::function<void(std::unique_ptr<runtime::Connection>, const std::string& listener_name)>;
+  using ConnectionHandler = std::function<void(std::unique_ptr<runtime::Connection>, const std::string& listener_name)>;
 
   // `config` must outlive the acceptor.
-  Acceptor(runtime::Environment& environment, const metadata::NodeConfig& config, MetricRegistry& metrics, Serve serve);
+  Acceptor(runtime::Environment& environment, const metadata::NodeConfig& config, MetricRegistry& metrics,
+           ConnectionHandler serve);
   ~Acceptor();
 
   // Binds a listener to the first usable address in `hosts`. An existing listener with this name is rebound and keeps
@@ -52,20 +53,20 @@ class Acceptor {
   [[nodiscard]] std::optional<Binding> binding(std::string_view listener_name) const;
 
  private:
-  class Door;
+  class ListenerEntry;
   class Ticket;
   struct State;
 
-  [[nodiscard]] Door* find(std::string_view listener_name) const;
-  [[nodiscard]] result<void, std::string> bind(Door& door, const metadata::ListenerEndpoint& endpoint,
+  [[nodiscard]] ListenerEntry* find(std::string_view listener_name) const;
+  [[nodiscard]] result<void, std::string> bind(ListenerEntry& entry, const metadata::ListenerEndpoint& endpoint,
                                                const std::string& host);
-  void unbind(Door& door);
+  void unbind(ListenerEntry& entry);
 
   runtime::Environment& environment_;
   const metadata::NodeConfig& config_;
-  Serve serve_;
+  ConnectionHandler serve_;
   std::shared_ptr<State> state_;
-  std::vector<std::unique_ptr<Door>> doors_;  // includes closed listeners, which may still have tickets
+  std::vector<std::unique_ptr<ListenerEntry>> entries_;  // includes closed listeners, which may still have tickets
 };
 
 }  // namespace moldau::server

@@ -34,14 +34,14 @@ struct BrokenLinks : ::testing::Test {
 
   static task<void> commit_twice(Cluster& client, std::string id) {
     client::TransactionalProducer producer(client, {.transactional_id = id});
-    client::client_result<> done = co_await producer.init();
-    for (int round = 0; done && round < 2; ++round) {  // the second transaction needs the first one's markers
+    client::client_result<> status = co_await producer.init();
+    for (int round = 0; status && round < 2; ++round) {  // the second transaction needs the first one's markers
       producer.begin();
       for (int32_t partition = 0; partition < 3; ++partition)
         (void)co_await producer.send({.topic = "t", .partition = partition, .value = to_bytes("v")});
-      done = co_await producer.commit();
+      status = co_await producer.commit();
     }
-    EXPECT_TRUE(done) << id << ": " << done.error().to_string();
+    EXPECT_TRUE(status) << id << ": " << status.error().to_string();
     co_await producer.close();
   }
   void expect_commits() {
@@ -56,12 +56,12 @@ struct BrokenLinks : ::testing::Test {
           EXPECT_EQ(partition.isr.size(), 3U) << topic.name;
     });
   }
-  void pass_seconds(int seconds) { cluster.world.run_for(seconds * TestCluster::second_us); }
+  void run_for_seconds(int seconds) { cluster.world.run_for(seconds * TestCluster::second_us); }
 
   // Swaps the broker listener addresses of two nodes.
-  void swap_addresses(int one, int other) {
-    const auto first = wire.listener_at({cluster.machine(one).host, 9092});
-    const auto second = wire.listener_at({cluster.machine(other).host, 9092});
+  void swap_addresses(int first_id, int second_id) {
+    const auto first = wire.listener_at({cluster.machine(first_id).host, 9092});
+    const auto second = wire.listener_at({cluster.machine(second_id).host, 9092});
     for (const auto& listener : {first, second}) wire.unlisten(*listener);
     std::swap(first->address, second->address);
     for (const auto& listener : {first, second}) {
@@ -76,16 +76,16 @@ struct BrokenLinks : ::testing::Test {
 };
 
 TEST_F(BrokenLinks, transactions_continue_during_partition_between_two_nodes) {
-  const int kept = standbys.at(0);
+  const int survivor = standbys.at(0);
   const int fenced = standbys.at(1);
-  wire.block_both(cluster.machine(kept).host, cluster.machine(fenced).host);
-  pass_seconds(18);
-  EXPECT_THAT(cluster.problems(fenced), ElementsAre(HasSubstr(fmt::format("connectivity with broker {}", kept))));
-  EXPECT_THAT(cluster.problems(kept), IsEmpty());
+  wire.block_both(cluster.machine(survivor).host, cluster.machine(fenced).host);
+  run_for_seconds(18);
+  EXPECT_THAT(cluster.problems(fenced), ElementsAre(HasSubstr(fmt::format("connectivity with broker {}", survivor))));
+  EXPECT_THAT(cluster.problems(survivor), IsEmpty());
   expect_commits();
 
   wire.heal();
-  pass_seconds(10);
+  run_for_seconds(10);
   EXPECT_THAT(cluster.problems(fenced), IsEmpty());
   expect_full_isr();
 }
@@ -95,14 +95,14 @@ TEST_F(BrokenLinks, broker_that_accepts_no_connections_stays_fenced) {
   const auto listener = wire.listener_at({cluster.machine(1).host, 9092});
   wire.unlisten(*listener);
   wire.break_connections(cluster.machine(1).host);
-  pass_seconds(18);
+  run_for_seconds(18);
   for (int second = 0; second < 30; ++second) {
     ASSERT_THAT(cluster.problems(1), ElementsAre(HasSubstr("connectivity with broker 2, 3")));
-    pass_seconds(1);
+    run_for_seconds(1);
   }
   listener->closed = false;
   ASSERT_EQ(wire.listen(listener), 0);
-  pass_seconds(10);
+  run_for_seconds(10);
   EXPECT_THAT(cluster.problems(1), IsEmpty());
   expect_full_isr();
 }
@@ -110,11 +110,11 @@ TEST_F(BrokenLinks, broker_that_accepts_no_connections_stays_fenced) {
 TEST_F(BrokenLinks, connections_to_the_wrong_node_are_replaced) {
   swap_addresses(1, 2);
   wire.break_connections(cluster.machine(3).host);
-  pass_seconds(8);
+  run_for_seconds(8);
   swap_addresses(1, 2);
-  pass_seconds(8);
+  run_for_seconds(8);
   expect_commits();
-  pass_seconds(60);
+  run_for_seconds(60);
   expect_full_isr();
 }
 

@@ -30,8 +30,8 @@ constexpr int64_t measured_s = 20;
 const std::string windows = "quota.window.num=3\n";
 
 task<void> make_quota_topic(Cluster& cluster, int32_t partitions) {
-  const auto made = co_await client::create_topic(cluster, {.name = "t", .partitions = partitions});
-  EXPECT_TRUE(made) << made.error().to_string();
+  const auto created = co_await client::create_topic(cluster, {.name = "t", .partitions = partitions});
+  EXPECT_TRUE(created) << created.error().to_string();
   co_await runtime::sleep_ms(500);  // until all brokers have the topic
 }
 
@@ -90,10 +90,10 @@ TEST(ClientQuotas, quota_applies_per_broker) {
     co_await make_quota_topic(cluster, 2);
     co_await set_quota(cluster, "producer_byte_rate", limit_bytes_per_s);
     uint64_t bytes = 0;
-    runtime::Scope both;
-    both.spawn(flood(cluster, 0, measured_s, bytes));
-    both.spawn(flood(cluster, 1, measured_s, bytes));
-    co_await both.join();
+    runtime::Scope producers;
+    producers.spawn(flood(cluster, 0, measured_s, bytes));
+    producers.spawn(flood(cluster, 1, measured_s, bytes));
+    co_await producers.join();
     EXPECT_NEAR(rate_of(bytes, 2 * limit_bytes_per_s), 2 * limit_bytes_per_s, limit_bytes_per_s / 5);
   });
 }
@@ -124,8 +124,8 @@ TEST(ClientQuotas, replication_is_exempt) {
   TestCluster world(2, 1, windows);
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
-    const auto made = co_await client::create_topic(cluster, {.name = "t", .replication_factor = 2});
-    EXPECT_TRUE(made) << made.error().to_string();
+    const auto created = co_await client::create_topic(cluster, {.name = "t", .replication_factor = 2});
+    EXPECT_TRUE(created) << created.error().to_string();
     co_await set_quota(cluster, "consumer_byte_rate", 1000);
     uint64_t bytes = 0;
     co_await flood(cluster, 0, 5, bytes);  // acknowledged by both replicas
@@ -143,15 +143,15 @@ TEST(ClientQuotas, mutation_quota_violator_is_served_after_throttle_time) {
     co_await make_quota_topic(cluster, 16);  // five more than the burst allows
     protocol::CreateTopicsRequest request;
     request.topics.push_back({.name = "next", .num_partitions = 1, .replication_factor = 1});
-    const auto refused = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);
-    const int64_t refused_ms = now_ms();
-    EXPECT_EQ(refused->message.topics.at(0).error_code, protocol::ErrorCode::throttling_quota_exceeded);
-    const int32_t throttle_ms = refused->message.throttle_time_ms;
+    const auto rejected = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);
+    const int64_t rejected_ms = now_ms();
+    EXPECT_EQ(rejected->message.topics.at(0).error_code, protocol::ErrorCode::throttling_quota_exceeded);
+    const int32_t throttle_ms = rejected->message.throttle_time_ms;
     EXPECT_NEAR(throttle_ms, 4'500, 500);
     co_await runtime::sleep_ms(throttle_ms);
     const auto served = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);
     EXPECT_EQ(served->message.topics.at(0).error_code, protocol::ErrorCode::none);
-    EXPECT_LT(now_ms() - refused_ms, throttle_ms + 500);
+    EXPECT_LT(now_ms() - rejected_ms, throttle_ms + 500);
   });
 }
 
@@ -160,7 +160,7 @@ task<void> limit_producers(TestBroker& broker) {
   auto& entry = request.entries.emplace_back();
   entry.entity.push_back({.entity_type = "user", .entity_name = std::nullopt});
   entry.ops.push_back({.key = "producer_byte_rate", .value = 1, .remove = false});
-  const auto response = co_await broker.ask<protocol::AlterClientQuotasResponse>(request);
+  const auto response = co_await broker.send<protocol::AlterClientQuotasResponse>(request);
   EXPECT_EQ(response.entries.at(0).error_code, protocol::ErrorCode::none);
 }
 
@@ -174,7 +174,7 @@ task<int32_t> throttle_time_of_producer(TestBroker& broker) {
   auto& topic = request.topic_data.emplace_back();
   topic.name = "t";
   topic.partition_data.emplace_back().records = protocol::Records(batch);
-  const auto response = co_await broker.ask<protocol::ProduceResponse>(request, 11);
+  const auto response = co_await broker.send<protocol::ProduceResponse>(request, 11);
   EXPECT_EQ(response.responses.at(0).partition_responses.at(0).error_code, protocol::ErrorCode::none);
   co_return response.throttle_time_ms;
 }
@@ -182,17 +182,17 @@ task<int32_t> throttle_time_of_producer(TestBroker& broker) {
 // Without an authorizer, any client can send a replica fetch.
 TEST(ClientQuotas, client_posing_as_broker_is_still_throttled) {
   with_broker([](TestBroker& broker) -> task<void> {
-    protocol::CreateTopicsRequest creation;
-    auto& topic = creation.topics.emplace_back();
+    protocol::CreateTopicsRequest create_request;
+    auto& topic = create_request.topics.emplace_back();
     topic.name = "t";
     topic.num_partitions = 1;
     topic.replication_factor = 1;
-    (void)co_await broker.ask<protocol::CreateTopicsResponse>(creation);
+    (void)co_await broker.send<protocol::CreateTopicsResponse>(create_request);
     co_await limit_producers(broker);
-    for (const int32_t claimed : {1, 2}) {
+    for (const int32_t replica_id : {1, 2}) {
       protocol::FetchRequest fetch;
-      fetch.replica_state.replica_id = claimed;
-      (void)co_await broker.ask<protocol::FetchResponse>(fetch);
+      fetch.replica_state.replica_id = replica_id;
+      (void)co_await broker.send<protocol::FetchResponse>(fetch);
       EXPECT_GT(co_await throttle_time_of_producer(broker), 0);
     }
   });

@@ -15,7 +15,7 @@ using runtime::task;
 
 static constexpr int64_t memory_wait_us = 30'000'000;
 static constexpr int64_t memory_recheck_us = 100'000;
-static constexpr size_t max_parts_in_a_write = 256;
+static constexpr size_t max_parts_per_write = 256;
 
 ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
                              std::unique_ptr<runtime::Connection> connection, std::string listener_name,
@@ -31,10 +31,10 @@ ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
       limits_(limits),
       counters_(counters),
       buffer_(budget, limits.max_frame_bytes),
-      timers_(limits.deadlines, {.is_serving = [this] { return under_way_ > 0; },
+      timers_(limits.deadlines, {.is_serving = [this] { return in_flight_ > 0; },
                                  .incomplete_bytes = [this] { return buffer_.pending_bytes(); },
                                  .on_idle = [this] { close("idle"); },
-                                 .on_slow = [this] { refuse_slow(); }}) {
+                                 .on_slow = [this] { reject_slow(); }}) {
   if (security.tls != nullptr) {
     std::unique_ptr<tls::Connection> encrypted = security.tls->wrap(std::move(connection_));
     tls_ = encrypted.get();
@@ -57,10 +57,10 @@ task<void> ClientSession::run() {
   timers_.start();
   if (tls_ != nullptr || awaits_login()) begin_login();
   if (co_await authenticate()) {
-    runtime::Scope halves;
-    halves.spawn(read_requests());
-    halves.spawn(write_answers());
-    co_await halves.join();
+    runtime::Scope loops;
+    loops.spawn(read_requests());
+    loops.spawn(write_responses());
+    co_await loops.join();
     co_await requests_.join();
   }
   end_login();
@@ -71,10 +71,10 @@ task<void> ClientSession::run() {
 void ClientSession::begin_login() {
   pending_login_ = logins_.sessions.insert(logins_.sessions.end(), this);
   // OpenSSL allocates the declared size of a handshake message, up to 170 KiB.
-  const bool is_scarce = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
-  while (logins_.sessions.size() > limits_.max_logins / (is_scarce ? 4 : 1)) {
+  const bool is_memory_low = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
+  while (logins_.sessions.size() > limits_.max_logins / (is_memory_low ? 4 : 1)) {
     ClientSession& oldest = *logins_.sessions.front();
-    oldest.refuse({broker::RefusalKind::slow, "too many unauthenticated connections, and this one is the oldest"});
+    oldest.reject({broker::RejectionKind::slow, "too many unauthenticated connections, and this one is the oldest"});
     oldest.end_login();  // in case it was closed before it started
   }
 }
@@ -86,31 +86,32 @@ void ClientSession::end_login() {
 }
 
 void ClientSession::evict() {
-  refuse({broker::RefusalKind::memory, fmt::format("requests and unsent responses exceed this shard's memory limit of "
-                                                   "{} bytes, and this connection uses {} bytes",
-                                                   shard_.request_memory.limit_bytes(), memory_.bytes())});
+  reject(
+      {broker::RejectionKind::memory, fmt::format("requests and unsent responses exceed this shard's memory limit of "
+                                                  "{} bytes, and this connection uses {} bytes",
+                                                  shard_.request_memory.limit_bytes(), memory_.bytes())});
 }
 
 task<bool> ClientSession::authenticate() {
   if (tls_ == nullptr) co_return true;
-  timers_.note_incomplete(true);
+  timers_.set_incomplete(true);
   const auto done = co_await tls_->handshake();
-  timers_.note_incomplete(false);
+  timers_.set_incomplete(false);
   if (done && !closed_) {
     const tls::CertificatePtr certificate = tls_->peer_certificate();
     if (certificate == nullptr || client_.sasl != nullptr) co_return true;
     const std::string subject = tls::subject_of(*certificate);
-    if (auto name = security_.certificate_names.map(subject)) {
+    if (auto name = security_.principal_mapping.map(subject)) {
       client_.principal.name = *std::move(name);
       co_return true;
     }
-    refuse({broker::RefusalKind::tls, fmt::format("no rule in ssl.principal.mapping.rules matches {}", subject)});
+    reject({broker::RejectionKind::tls, fmt::format("no rule in ssl.principal.mapping.rules matches {}", subject)});
   }
   if (closed_) co_return false;
-  if (tls_->problem().empty())
+  if (tls_->failure_reason().empty())
     close("the connection was lost during the TLS handshake");
   else
-    refuse({broker::RefusalKind::tls, tls_->problem()});
+    reject({broker::RejectionKind::tls, tls_->failure_reason()});
   co_return false;
 }
 
@@ -121,58 +122,59 @@ void ClientSession::close(std::string_view reason) {
   log_debug("closing the connection from {}: {}", client_.peer.to_string(), reason);
   if (buffer_.lacks_memory()) buffer_.budget().freed.notify_all();  // wakes up wait_for_memory()
   end_login();
-  memory_.note_closed();
+  memory_.mark_closed();
   client_.watch->close();
   connection_->close();
   changed_.notify_all();
-  answers_.notify_all();
+  response_ready_.notify_all();
 }
 
-void ClientSession::refuse(broker::Refusal refusal) {
+void ClientSession::reject(broker::Rejection rejection) {
   if (closed_) return;
-  shard_.refusals.count(refusal, client_.listener_name, client_.peer.host);
-  close(refusal.detail);
+  shard_.rejections.count(rejection, client_.listener_name, client_.peer.host);
+  close(rejection.detail);
 }
 
-void ClientSession::refuse_slow() {
+void ClientSession::reject_slow() {
   if (awaits_login())
-    return refuse({broker::RefusalKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
-  refuse({broker::RefusalKind::slow, fmt::format("its request arrived too slowly: {} of {} bytes received",
-                                                 buffer_.pending_bytes(), buffer_.next_frame_bytes())});
+    return reject({broker::RejectionKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
+  reject({broker::RejectionKind::slow, fmt::format("its request arrived too slowly: {} of {} bytes received",
+                                                   buffer_.pending_bytes(), buffer_.next_frame_bytes())});
 }
 
 // Waits until there is memory for a large block; false if the connection was closed meanwhile.
 task<bool> ClientSession::wait_for_memory() {
   counters_.memory_waits->add();
-  const int64_t began_us = runtime::Shard::current().now_us();
-  bool room = true;
-  while (!closed_ && buffer_.lacks_memory() && room)
-    room = co_await buffer_.budget().freed.wait_until(began_us + memory_wait_us);
-  if (!room)
-    refuse({broker::RefusalKind::memory,
+  const int64_t start_us = runtime::Shard::current().now_us();
+  bool is_in_time = true;
+  while (!closed_ && buffer_.lacks_memory() && is_in_time)
+    is_in_time = co_await buffer_.budget().freed.wait_until(start_us + memory_wait_us);
+  if (!is_in_time)
+    reject({broker::RejectionKind::memory,
             "waited 30 s for request memory (queued.max.request.bytes or moldau.request.memory.bytes)"});
-  timers_.excuse(runtime::Shard::current().now_us() - began_us);
+  timers_.extend_deadline(runtime::Shard::current().now_us() - start_us);
   co_return !closed_;
 }
 
 // Guesses the client's protocol from the first bytes of an invalid frame.
-static broker::Refusal describe_stranger(ByteView bytes, FrameFault fault, std::string_view limit,
-                                         uint32_t max_frame_bytes) {
-  using broker::RefusalKind;
+static broker::Rejection diagnose_invalid_frame(ByteView bytes, FrameError fault, std::string_view limit,
+                                                uint32_t max_frame_bytes) {
+  using broker::RejectionKind;
   const std::string_view text = as_text(bytes);
-  if (text.starts_with("\x16\x03")) return {RefusalKind::tls, "TLS on a plaintext listener"};
+  if (text.starts_with("\x16\x03")) return {RejectionKind::tls, "TLS on a plaintext listener"};
   for (const std::string_view method : {"GET ", "POST", "HEAD", "PUT ", "OPTI", "DELE"})
-    if (text.starts_with(method)) return {RefusalKind::http, "HTTP on a Kafka listener"};
+    if (text.starts_with(method)) return {RejectionKind::http, "HTTP on a Kafka listener"};
   const auto size = load_be<int32_t>(bytes.data());
-  if (fault == FrameFault::negative_size) return {RefusalKind::frame_size, fmt::format("invalid frame size {}", size)};
-  return {RefusalKind::frame_size, fmt::format("frame size {} exceeds {} = {}", size, limit, max_frame_bytes)};
+  if (fault == FrameError::negative_size)
+    return {RejectionKind::frame_size, fmt::format("invalid frame size {}", size)};
+  return {RejectionKind::frame_size, fmt::format("frame size {} exceeds {} = {}", size, limit, max_frame_bytes)};
 }
 
-task<bool> ClientSession::wait_for_turn(bool overlaps) {
-  while (!closed_ && !ends_) {
-    const bool alone = overlaps ? exclusive_ == 0 : under_way_ == 0;
+task<bool> ClientSession::wait_for_slot(bool overlaps) {
+  while (!closed_ && !is_closing_) {
+    const bool may_start = overlaps ? exclusive_ == 0 : in_flight_ == 0;
     const bool has_memory = slots_.empty() || (memory_.may_hold_more() && budget_.has_room());
-    if (alone && slots_.size() < limits_.max_requests_under_way && has_memory) co_return true;
+    if (may_start && slots_.size() < limits_.max_in_flight_requests && has_memory) co_return true;
     co_await changed_.wait();
   }
   co_return false;
@@ -185,53 +187,53 @@ bool ClientSession::is_logging_in() const {
 
 // Mutes the connection after a quota violation. The response includes the throttle time, but not every client honors it
 // (KIP-219). In the meantime, requests stay in the socket buffers.
-task<void> ClientSession::wait_out_pause() {
-  timers_.note_incomplete(false);  // the receive timeout starts after the throttle
+task<void> ClientSession::wait_for_throttle() {
+  timers_.set_incomplete(false);  // the receive timeout starts after the throttle
   buffer_.shrink();
-  while (!closed_ && runtime::Shard::current().now_us() < client_.paused_until_us)
-    co_await changed_.wait_until(client_.paused_until_us);
-  client_.paused_until_us = 0;
+  while (!closed_ && runtime::Shard::current().now_us() < client_.throttled_until_us)
+    co_await changed_.wait_until(client_.throttled_until_us);
+  client_.throttled_until_us = 0;
 }
 
 // A request's memory use peaks while it is being processed. When many large requests arrive together, the later ones
 // wait briefly rather than evict other connections. Produce requests have already waited for frame memory.
-static bool is_crowded(const broker::RequestMemory& memory) {
+static bool is_under_pressure(const broker::RequestMemory& memory) {
   return memory.used_bytes() > memory.limit_bytes() / 4 * 3;
 }
 
 static bool is_burst(const broker::RequestMemory& memory, ByteView frame) {
-  return is_crowded(memory) && frame.size() > 1024 &&
+  return is_under_pressure(memory) && frame.size() > 1024 &&
          load_be<int16_t>(frame.data()) != static_cast<int16_t>(protocol::ApiKey::produce);
 }
 
 static task<void> wait_out_burst(const broker::RequestMemory& memory) {
-  for (int round = 0; round < 10 && is_crowded(memory); ++round) co_await runtime::sleep_ms(5);
+  for (int round = 0; round < 10 && is_under_pressure(memory); ++round) co_await runtime::sleep_ms(5);
 }
 
 task<void> ClientSession::read_requests() {
-  while (!closed_ && !ends_) {
-    if (client_.paused_until_us > 0) co_await wait_out_pause();
+  while (!closed_ && !is_closing_) {
+    if (client_.throttled_until_us > 0) co_await wait_for_throttle();
     if (closed_) break;
     if (!awaits_login()) end_login();
     auto next = buffer_.next();
     if (!next) {
-      refuse(describe_stranger(buffer_.pending(), next.error(),
-                               awaits_login() ? "sasl.server.max.receive.size" : limits_.max_frame_reason,
-                               buffer_.max_frame_bytes()));
+      reject(diagnose_invalid_frame(buffer_.pending(), next.error(),
+                                    awaits_login() ? "sasl.server.max.receive.size" : limits_.max_frame_reason,
+                                    buffer_.max_frame_bytes()));
       break;
     }
     if (next->has_value()) {
-      timers_.note_incomplete(false);
+      timers_.set_incomplete(false);
       if (is_burst(shard_.request_memory, (*next)->bytes)) co_await wait_out_burst(shard_.request_memory);
       bool overlaps = broker::may_overlap((*next)->bytes);
-      if (!co_await wait_for_turn(overlaps)) break;
+      if (!co_await wait_for_slot(overlaps)) break;
       if (overlaps && is_logging_in()) {  // a raw SASL token can look like any request
         overlaps = false;
-        if (!co_await wait_for_turn(overlaps)) break;
+        if (!co_await wait_for_slot(overlaps)) break;
       }
       Slot& slot = slots_.emplace_back();
       slot.overlaps = overlaps;
-      ++under_way_;
+      ++in_flight_;
       if (!overlaps) ++exclusive_;
       requests_.spawn(serve(std::move(**next), slot));
       if (shard_.shard.is_turn_long()) co_await runtime::yield();
@@ -240,16 +242,16 @@ task<void> ClientSession::read_requests() {
     // Other connections wait for a frame that overdraws the budget, so that frame must not itself be queued, for
     // example behind a long poll.
     if (!slots_.empty() && buffer_.would_overdraw()) {
-      timers_.note_incomplete(false);
+      timers_.set_incomplete(false);
       co_await changed_.wait_until(shard_.shard.now_us() + memory_recheck_us);
       continue;
     }
-    timers_.note_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
+    timers_.set_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
     if (buffer_.lacks_memory() && !co_await wait_for_memory()) break;
     if (buffer_.pending_bytes() > shard_.memory_plan.max_batch_bytes &&
         broker_.replicas.environment.memory_alarm() == AlarmLevel::no_growth) {
-      refuse({broker::RefusalKind::memory, fmt::format("received a frame larger than {} bytes during a memory alarm",
-                                                       shard_.memory_plan.max_batch_bytes)});
+      reject({broker::RejectionKind::memory, fmt::format("received a frame larger than {} bytes during a memory alarm",
+                                                         shard_.memory_plan.max_batch_bytes)});
       break;
     }
     const MutableByteView space = buffer_.space();
@@ -261,44 +263,44 @@ task<void> ClientSession::read_requests() {
     buffer_.filled(*read);
     counters_.memory_used_bytes->set(static_cast<int64_t>(budget_.used_bytes));
     counters_.bytes_in->add(*read);
-    timers_.note_activity();
+    timers_.record_activity();
   }
   reading_ = false;
-  answers_.notify_all();
+  response_ready_.notify_all();
 }
 
-static size_t memory_of(const broker::Reply& reply) {
-  return reply.frame.capacity() + reply.ranges.size() * sizeof(broker::Reply::FileRange);
+static size_t memory_of(const broker::Reply& response) {
+  return response.frame.capacity() + response.ranges.size() * sizeof(broker::Reply::FileRange);
 }
 
 task<void> ClientSession::serve(Frame frame, Slot& slot) {
   const ByteView bytes = frame.bytes;
-  slot.reply = co_await broker::serve_request(broker_, shard_, client_, bytes, std::move(frame.owner));
+  slot.response = co_await broker::serve_request(broker_, shard_, client_, bytes, std::move(frame.owner));
   slot.finished = true;
-  ends_ = ends_ || slot.reply.closes || slot.reply.refusal;
-  --under_way_;
+  is_closing_ = is_closing_ || slot.response.close_connection || slot.response.rejection;
+  --in_flight_;
   if (!slot.overlaps) --exclusive_;
   if (!awaits_login()) end_login();
   if (!closed_) {
-    slot.memory = broker::RequestMemory::Charge(memory_, memory_of(slot.reply));
+    slot.memory = broker::RequestMemory::Charge(memory_, memory_of(slot.response));
     unconfirmed_memory_ = {};
     unconfirmed_memory_ = broker::RequestMemory::Charge(memory_, client_.unconfirmed_batches.size_bytes());
   }
   if (closed_) {  // free the memory now, since more requests may be served before the session is destroyed
-    slot.reply = {};
+    slot.response = {};
     slot.memory = {};
   }
   changed_.notify_all();
-  answers_.notify_all();
+  response_ready_.notify_all();
 }
 
 // Appends the bytes and file ranges of a response in the order in which they must be sent. Returns the size of the
 // ranges.
-static size_t append_parts(const broker::Reply& reply, std::vector<runtime::OutputPart>& parts) {
-  ByteView rest = reply.frame;
+static size_t append_parts(const broker::Reply& response, std::vector<runtime::OutputPart>& parts) {
+  ByteView rest = response.frame;
   size_t done = 0;
   size_t range_bytes = 0;
-  for (const broker::Reply::FileRange& range : reply.ranges) {
+  for (const broker::Reply::FileRange& range : response.ranges) {
     parts.push_back({.bytes = rest.first(range.after_bytes - done)});
     rest = rest.subspan(range.after_bytes - done);
     done = range.after_bytes;
@@ -309,10 +311,10 @@ static size_t append_parts(const broker::Reply& reply, std::vector<runtime::Outp
   return range_bytes;
 }
 
-task<void> ClientSession::write_answers() {
+task<void> ClientSession::write_responses() {
   std::vector<runtime::OutputPart> parts;
   while (true) {
-    while (!closed_ && (slots_.empty() || !slots_.front().finished)) co_await answers_.wait();
+    while (!closed_ && (slots_.empty() || !slots_.front().finished)) co_await response_ready_.wait();
     if (closed_) break;
     parts.clear();
     size_t sent = 0;
@@ -320,18 +322,19 @@ task<void> ClientSession::write_answers() {
     size_t sent_range_bytes = 0;
     bool closes = false;
     for (const Slot& slot : slots_) {
-      if (!slot.finished || parts.size() >= max_parts_in_a_write) break;
-      if (slot.reply.refusal) break;
+      if (!slot.finished || parts.size() >= max_parts_per_write) break;
+      if (slot.response.rejection) break;
       ++sent;
-      sent_bytes += slot.reply.frame.size();
-      sent_range_bytes += append_parts(slot.reply, parts);
-      closes = slot.reply.closes;
+      sent_bytes += slot.response.frame.size();
+      sent_range_bytes += append_parts(slot.response, parts);
+      closes = slot.response.close_connection;
       if (closes) break;
     }
     if (!parts.empty()) {
-      const broker::MeteredClientPtr payer = slots_.front().reply.payer;
+      const broker::MeteredClientPtr metered_client = slots_.front().response.metered_client;
       auto write = connection_->write(parts);
-      const auto written = co_await (payer == nullptr ? std::move(write) : charge_time(payer, std::move(write)));
+      const auto written =
+          co_await (metered_client == nullptr ? std::move(write) : charge_time(metered_client, std::move(write)));
       if (!written) {
         close("write failed");
         break;
@@ -339,14 +342,14 @@ task<void> ClientSession::write_answers() {
     }
     counters_.bytes_out->add(sent_bytes + sent_range_bytes);
     slots_.erase(slots_.begin(), slots_.begin() + static_cast<ptrdiff_t>(sent));
-    timers_.note_activity();
+    timers_.record_activity();
     changed_.notify_all();
     if (closes) {
       close("a request that has no response failed");
       break;
     }
-    if (!slots_.empty() && slots_.front().finished && slots_.front().reply.refusal) {
-      refuse(*slots_.front().reply.refusal);
+    if (!slots_.empty() && slots_.front().finished && slots_.front().response.rejection) {
+      reject(*slots_.front().response.rejection);
       break;
     }
   }

@@ -22,7 +22,7 @@ namespace moldau::server {
 struct SessionLimits {
   uint32_t max_frame_bytes = 100 << 20;
   std::string_view max_frame_reason = "socket.request.max.bytes";
-  size_t max_requests_under_way = 64;  // per connection; reading pauses at the limit
+  size_t max_in_flight_requests = 64;  // per connection; reading pauses at the limit
   size_t max_logins = SIZE_MAX;        // per shard: connections still in the TLS handshake or SASL authentication
   SessionDeadlines deadlines;
 };
@@ -65,7 +65,7 @@ class ClientSession {
 
  private:
   struct Slot {
-    broker::Reply reply;
+    broker::Reply response;
     broker::RequestMemory::Charge memory;  // for the response
     bool overlaps = false;
     bool finished = false;
@@ -75,18 +75,18 @@ class ClientSession {
   // closed.
   [[nodiscard]] runtime::task<bool> authenticate();
   runtime::task<void> read_requests();
-  runtime::task<void> write_answers();
+  runtime::task<void> write_responses();
   runtime::task<void> serve(Frame frame, Slot& slot);
-  [[nodiscard]] runtime::task<bool> wait_for_turn(bool overlaps);
-  void refuse(broker::Refusal refusal);
-  void refuse_slow();
+  [[nodiscard]] runtime::task<bool> wait_for_slot(bool overlaps);
+  void reject(broker::Rejection rejection);
+  void reject_slow();
   void evict();
   void begin_login();
   void end_login();
   [[nodiscard]] bool awaits_login() const;
   [[nodiscard]] bool is_logging_in() const;
   [[nodiscard]] runtime::task<bool> wait_for_memory();
-  [[nodiscard]] runtime::task<void> wait_out_pause();
+  [[nodiscard]] runtime::task<void> wait_for_throttle();
 
   broker::Broker& broker_;
   broker::ApiShard& shard_;
@@ -103,14 +103,14 @@ class ClientSession {
   SessionCounters& counters_;
   FrameBuffer buffer_;
   std::deque<Slot> slots_;  // requests in order; serve() keeps a reference to its slot, which stays valid in a deque
-  size_t under_way_ = 0;    // number of in-flight requests
+  size_t in_flight_ = 0;    // number of in-flight requests
   size_t exclusive_ = 0;    // number of in-flight requests that must run alone
   bool reading_ = true;
   bool closed_ = false;
-  bool ends_ = false;  // a pending response will close the connection, so serve no more requests
+  bool is_closing_ = false;  // a pending response will close the connection, so serve no more requests
   SessionTimers timers_;
-  runtime::Signal changed_;  // a request has finished, responses were sent, or the connection is closed
-  runtime::Signal answers_;  // wakes the writer
+  runtime::Signal changed_;         // a request has finished, responses were sent, or the connection is closed
+  runtime::Signal response_ready_;  // wakes the writer
   runtime::Scope requests_;
 };
 

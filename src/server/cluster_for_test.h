@@ -44,7 +44,7 @@ class TestCluster {
   void start_controller() { boot(*controller_, controller_properties()); }
   void start(int id) { boot(member(id), broker_properties(id)); }
   // Starts a controlled shutdown and returns immediately.
-  void ask_to_stop(int id) { *member(id).stops = true; }
+  void request_stop(int id) { *member(id).stop_requested = true; }
   // Null unless the node is starting. A caller that aborts the startup must also call request_stop().
   [[nodiscard]] Node* starting_node(int id) { return *member(id).starting; }
   void kill(int id) { world.kill(*member(id).machine); }
@@ -63,27 +63,29 @@ class TestCluster {
   }
 
   // Runs a client to completion on its own machine.
-  using Story = std::function<runtime::task<void>(client::Cluster&)>;
-  void run_client(const Story& story, int64_t limit_us = 120 * second_us) {
+  using Scenario = std::function<runtime::task<void>(client::Cluster&)>;
+  void run_client(const Scenario& scenario, int64_t limit_us = 120 * second_us) {
     bool done = false;
-    spawn_client([&](client::Cluster& cluster) -> runtime::task<void> { return tell(cluster, story, done); });
+    spawn_client(
+        [&](client::Cluster& cluster) -> runtime::task<void> { return run_scenario(cluster, scenario, done); });
     EXPECT_TRUE(world.run_until([&] { return done; }, limit_us)) << "the client did not finish";
   }
-  void spawn_client(Story story) {
+  void spawn_client(Scenario scenario) {
     Machine& machine = world.add_node(fmt::format("10.0.9.{}", ++clients_));
-    const auto told = std::make_shared<Story>(std::move(story));
-    kept_.push_back(told);
-    world.boot(machine,
-               [this, &told = *told](runtime::Environment& environment) { return connect(environment, told); });
+    const auto shared_scenario = std::make_shared<Scenario>(std::move(scenario));
+    retained_.push_back(shared_scenario);
+    world.boot(machine, [this, &shared_scenario = *shared_scenario](runtime::Environment& environment) {
+      return connect(environment, shared_scenario);
+    });
   }
 
   runtime::simulated::World world;
-  tls::Settings::Given client_tls;  // client TLS settings; empty for plaintext
+  tls::Settings::Map client_tls;  // client TLS settings; empty for plaintext
 
  private:
   struct Member {
     Machine* machine;
-    std::shared_ptr<bool> stops;
+    std::shared_ptr<bool> stop_requested;
     std::shared_ptr<bool> is_ready;
     std::shared_ptr<std::vector<std::string>> problems;
     std::shared_ptr<Node*> starting;
@@ -92,12 +94,12 @@ class TestCluster {
   static std::string host_of(int id) { return fmt::format("10.0.0.{}", id); }
   Member& member(int id) { return id == controller_id ? *controller_ : *brokers_.at(static_cast<size_t>(id - 1)); }
 
-  static runtime::task<void> tell(client::Cluster& cluster, const Story& story, bool& done) {
-    co_await story(cluster);
+  static runtime::task<void> run_scenario(client::Cluster& cluster, const Scenario& scenario, bool& done) {
+    co_await scenario(cluster);
     done = true;
   }
 
-  runtime::task<void> connect(runtime::Environment& environment, const Story& story) {
+  runtime::task<void> connect(runtime::Environment& environment, const Scenario& scenario) {
     client::ClusterOptions options;
     options.bootstrap.clear();
     for (size_t id = 1; id <= brokers_.size(); ++id) options.bootstrap.push_back({host_of(static_cast<int>(id)), 9092});
@@ -107,7 +109,7 @@ class TestCluster {
       options.connection.security = std::make_shared<const client::Security>(std::move(security));
     }
     client::Cluster cluster(environment, options);
-    co_await story(cluster);
+    co_await scenario(cluster);
     co_await cluster.close();
   }
 
@@ -145,29 +147,30 @@ class TestCluster {
     auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = properties});
     MOLDAU_ASSERT_MSG(loaded.has_value(), "the test's configuration is not valid");
     const auto config = std::make_shared<metadata::LoadedConfig>(std::move(*loaded));
-    member.stops = std::make_shared<bool>(false);
+    member.stop_requested = std::make_shared<bool>(false);
     member.is_ready = std::make_shared<bool>(false);
     member.problems = std::make_shared<std::vector<std::string>>();
     member.starting = std::make_shared<Node*>(nullptr);
-    kept_.insert(kept_.end(), {config, member.stops, member.is_ready, member.problems, member.starting});
+    retained_.insert(retained_.end(),
+                     {config, member.stop_requested, member.is_ready, member.problems, member.starting});
     world.boot(*member.machine,
-               [&config = *config, &stops = *member.stops, &is_ready = *member.is_ready, &problems = *member.problems,
-                &starting = *member.starting](runtime::Environment& environment) {
-                 return serve(environment, config, stops, is_ready, problems, starting);
+               [&config = *config, &stop_requested = *member.stop_requested, &is_ready = *member.is_ready,
+                &problems = *member.problems, &starting = *member.starting](runtime::Environment& environment) {
+                 return serve(environment, config, stop_requested, is_ready, problems, starting);
                });
   }
   static runtime::task<void> serve(runtime::Environment& environment, const metadata::LoadedConfig& config,
-                                   const bool& stops, bool& is_ready, std::vector<std::string>& problems,
+                                   const bool& stop_requested, bool& is_ready, std::vector<std::string>& problems,
                                    Node*& starting) {
     auto node = std::make_unique<Node>(environment, config);
-    bool must_end = false;
-    node->on_fatal = [&must_end](const std::string&) { must_end = true; };
+    bool has_failed = false;
+    node->on_fatal = [&has_failed](const std::string&) { has_failed = true; };
     starting = node.get();
     const auto started = co_await node->start();
     starting = nullptr;
-    EXPECT_TRUE(started.has_value() || stops) << (started ? "" : started.error());
+    EXPECT_TRUE(started.has_value() || stop_requested) << (started ? "" : started.error());
     is_ready = started.has_value();
-    while (started && !stops && !must_end) {
+    while (started && !stop_requested && !has_failed) {
       problems = node->problems();
       co_await runtime::sleep_ms(10);
     }
@@ -177,7 +180,7 @@ class TestCluster {
 
   std::string properties_;
   Controllers controllers_;
-  std::vector<std::shared_ptr<void>> kept_;  // keeps state alive for all processes, even killed ones
+  std::vector<std::shared_ptr<void>> retained_;  // keeps state alive for all processes, even killed ones
   std::unique_ptr<Member> controller_;
   std::vector<std::unique_ptr<Member>> brokers_;
   int clients_ = 0;

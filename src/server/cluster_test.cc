@@ -18,7 +18,7 @@ namespace {
 TEST(Cluster, brokers_join_and_replicate) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await make_topic(client, 3, 1, {{"min.insync.replicas", "2"}});
     co_await produce(client, 0, 20, sent);
@@ -31,7 +31,7 @@ TEST(Cluster, brokers_join_and_replicate) {
 TEST(Cluster, broker_with_full_disk_fails_over) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   cluster.run_client(
       [&](Cluster& client) -> task<void> { co_await make_topic(client, 3, 1, {{"min.insync.replicas", "2"}}); });
   for (const bool is_leader : {true, false}) {
@@ -69,7 +69,7 @@ int32_t make_durable_topic(TestCluster& cluster) {
 TEST(Cluster, no_acknowledged_record_is_lost_when_leaders_crash) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   int32_t leader = make_durable_topic(cluster);
   for (int round = 0; round < 3; ++round) {
     bool done = false;
@@ -102,7 +102,7 @@ runtime::simulated::InodePtr first_segment_of(TestCluster& cluster, int broker) 
 }
 
 // Writes ten records to two brokers, either of which is electable after both go down. Returns the leader.
-int32_t write_to_both(TestCluster& cluster, Sent& sent) {
+int32_t write_to_both(TestCluster& cluster, ProduceResults& sent) {
   int32_t leader = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await make_topic(client, 2, 1, {{"min.insync.replicas", "2"}});
@@ -115,11 +115,12 @@ int32_t write_to_both(TestCluster& cluster, Sent& sent) {
 
 // After the controller has fenced both brokers, restarts the broker that lost records first, to favor it in the
 // election.
-void expect_no_loss_if_first_back(TestCluster& cluster, int32_t lacking, const Sent& sent, int64_t alone_s = 10) {
+void expect_no_loss_if_restarted_first(TestCluster& cluster, int32_t stale_broker, const ProduceResults& sent,
+                                       int64_t head_start_s = 10) {
   cluster.world.run_for(15 * TestCluster::second_us);
-  cluster.start(lacking);
-  cluster.world.run_for(alone_s * TestCluster::second_us);
-  cluster.start(3 - lacking);
+  cluster.start(stale_broker);
+  cluster.world.run_for(head_start_s * TestCluster::second_us);
+  cluster.start(3 - stale_broker);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await wait_for_isr(client, 2);
@@ -131,47 +132,47 @@ void expect_no_loss_if_first_back(TestCluster& cluster, int32_t lacking, const S
 TEST(Cluster, a_broker_that_lost_unflushed_records_is_not_elected) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   const int32_t leader = write_to_both(cluster, sent);
   const int32_t follower = 3 - leader;
   cluster.world.crash(cluster.machine(follower));
   const auto file = first_segment_of(cluster, follower);
-  file->seen = file->kept = {};  // no data survived the power loss
-  file->least_size_bytes = 0;
+  file->cached = file->durable = {};  // no data survived the power loss
+  file->min_size_bytes = 0;
   ASSERT_EQ(cluster.machine(follower).disk.remove("/data/.moldau_seal"), 0);  // the seal would also reveal the loss
   cluster.world.run_for(15 * TestCluster::second_us);
   cluster.kill(leader);
-  expect_no_loss_if_first_back(cluster, follower, sent, 40);  // longer than the log comparison timeout
+  expect_no_loss_if_restarted_first(cluster, follower, sent, 40);  // longer than the log comparison timeout
 }
 
 TEST(Cluster, with_durable_acks_replica_truncated_by_recovery_catches_up_before_leading) {
   TestCluster cluster(2, 1, "moldau.durable.acks=true\n");
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   const int32_t leader = write_to_both(cluster, sent);
   for (const int id : {1, 2}) cluster.world.crash(cluster.machine(id));
   // Corruption in the last batch looks like a write torn by the power loss.
-  cluster.machine(leader).disk.flip_bit(first_segment, first_segment_of(cluster, leader)->kept.size() - 2, 0);
-  expect_no_loss_if_first_back(cluster, leader, sent);
+  cluster.machine(leader).disk.flip_bit(first_segment, first_segment_of(cluster, leader)->durable.size() - 2, 0);
+  expect_no_loss_if_restarted_first(cluster, leader, sent);
 }
 
 // Unsynced data may survive a power loss, so this test inspects stable storage directly.
 TEST(Cluster, with_durable_acks_follower_acknowledges_only_synced_records) {
   TestCluster cluster(2, 1, "moldau.durable.acks=true\n");
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   const int32_t leader = write_to_both(cluster, sent);
   const int32_t follower = 3 - leader;
-  cluster.machine(follower).disk_faults = {.later = 1, .slow = 1};
+  cluster.machine(follower).disk_faults = {.deferred = 1, .slow = 1};
   cluster.spawn_client([&](Cluster& client) -> task<void> { co_await produce(client, 10, 1, sent); });
   ASSERT_TRUE(cluster.world.run_until([&] { return sent.acknowledged.size() == 11; }, 10 * TestCluster::second_us));
-  EXPECT_EQ(first_segment_of(cluster, follower)->kept.size(), first_segment_of(cluster, leader)->seen.size());
+  EXPECT_EQ(first_segment_of(cluster, follower)->durable.size(), first_segment_of(cluster, leader)->cached.size());
 }
 
 TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   bool done = false;
   int32_t leader = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -184,7 +185,7 @@ TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {
     done = true;
   });
   cluster.world.run_for(TestCluster::second_us / 2);
-  cluster.ask_to_stop(leader);
+  cluster.request_stop(leader);
   ASSERT_TRUE(
       cluster.world.run_until([&] { return !cluster.machine(leader).is_running(); }, 20 * TestCluster::second_us));
   ASSERT_TRUE(cluster.world.run_until([&] { return done; }, 60 * TestCluster::second_us));
@@ -200,7 +201,7 @@ TEST(InterruptedStart, keeps_clean_shutdown_marker_with_new_broker_epoch) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     TestCluster cluster(1, seed);
     const auto stop = [&cluster] {
-      cluster.ask_to_stop(1);
+      cluster.request_stop(1);
       return cluster.world.run_until([&] { return !cluster.machine(1).is_running(); }, 60 * TestCluster::second_us);
     };
     ASSERT_TRUE(cluster.run_until_ready());
@@ -214,30 +215,30 @@ TEST(InterruptedStart, keeps_clean_shutdown_marker_with_new_broker_epoch) {
     ASSERT_TRUE(cluster.world.run_until(has_registered, 60 * TestCluster::second_us));
     // The broker waits for its registration to appear in the metadata.
     cluster.world.pause(cluster.machine(TestCluster::controller_id), 3 * TestCluster::second_us);
-    cluster.starting_node(1)->give_up_start();
+    cluster.starting_node(1)->abort_startup();
     ASSERT_TRUE(stop());
     runtime::simulated::InodePtr marker;
     ASSERT_EQ(cluster.machine(1).disk.find("/data/.kafka_cleanshutdown", marker), 0) << "seed " << seed;
-    EXPECT_THAT(as_text(marker->seen), testing::HasSubstr(fmt::format("\"brokerEpoch\":{}}}", epoch)));
+    EXPECT_THAT(as_text(marker->cached), testing::HasSubstr(fmt::format("\"brokerEpoch\":{}}}", epoch)));
   }
 }
 
-struct EndSeen {
-  std::optional<protocol::ListOffsetsResponse::ListOffsetsPartitionResponse> answer;
+struct EndOffsetResult {
+  std::optional<protocol::ListOffsetsResponse::ListOffsetsPartitionResponse> response;
 };
 
-task<void> ask_for_end(runtime::Environment& environment, int32_t broker, EndSeen& seen) {
+task<void> request_end_offset(runtime::Environment& environment, int32_t broker, EndOffsetResult& outcome) {
   protocol::ListOffsetsRequest request;
   request.replica_id = -1;
-  auto& asked = request.topics.emplace_back();
-  asked.name = topic;
-  asked.partitions.emplace_back().timestamp = client::latest_offset;
+  auto& topic_request = request.topics.emplace_back();
+  topic_request.name = topic;
+  topic_request.partitions.emplace_back().timestamp = client::latest_offset;
   runtime::Scope reader;
   const auto connection = co_await client::BrokerConnection::open(
       environment, reader, {fmt::format("10.0.0.{}", broker), 9092}, {.request_timeout_ms = 60'000});
   if (connection) {
-    const auto answer = co_await (*connection)->call<protocol::ListOffsetsResponse>(request);
-    if (answer) seen.answer = answer->message.topics.at(0).partitions.at(0);
+    const auto response = co_await (*connection)->call<protocol::ListOffsetsResponse>(request);
+    if (response) outcome.response = response->message.topics.at(0).partitions.at(0);
     (*connection)->close();
   }
   co_await reader.join();
@@ -249,25 +250,26 @@ TEST(Cluster, paused_leader_serves_no_stale_offsets_after_resuming) {
     SCOPED_TRACE(seed);
     TestCluster cluster(3, seed);
     ASSERT_TRUE(cluster.run_until_ready());
-    Sent sent;
+    ProduceResults sent;
     const int32_t leader = make_durable_topic(cluster);
     cluster.spawn_client([&](Cluster& client) -> task<void> { co_await produce(client, 0, 10'000, sent, 5); });
     cluster.world.run_for(TestCluster::second_us);
     cluster.world.pause(cluster.machine(leader), 20 * TestCluster::second_us);
     cluster.world.run_for(18 * TestCluster::second_us);
-    const auto known = static_cast<int64_t>(sent.acknowledged.size());
-    EndSeen seen;
-    cluster.world.boot(cluster.world.add_node("10.0.8.1"),
-                       [&](runtime::Environment& environment) { return ask_for_end(environment, leader, seen); });
-    ASSERT_TRUE(cluster.world.run_until([&] { return seen.answer.has_value(); }, 10 * TestCluster::second_us));
-    if (seen.answer->error_code == protocol::ErrorCode::none) EXPECT_GE(seen.answer->offset, known);
+    const auto acknowledged = static_cast<int64_t>(sent.acknowledged.size());
+    EndOffsetResult outcome;
+    cluster.world.boot(cluster.world.add_node("10.0.8.1"), [&](runtime::Environment& environment) {
+      return request_end_offset(environment, leader, outcome);
+    });
+    ASSERT_TRUE(cluster.world.run_until([&] { return outcome.response.has_value(); }, 10 * TestCluster::second_us));
+    if (outcome.response->error_code == protocol::ErrorCode::none) EXPECT_GE(outcome.response->offset, acknowledged);
   }
 }
 
 TEST(Cluster, metadata_may_change_during_broker_shutdown) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await make_topic(client, 2, 10);
     for (int32_t partition = 0; partition < 10; ++partition) co_await produce(client, 0, 1, sent, 0, partition);
@@ -283,7 +285,7 @@ TEST(Cluster, metadata_may_change_during_broker_shutdown) {
     }
   });
   ASSERT_TRUE(cluster.world.run_until([&] { return deleted > 0; }, TestCluster::second_us));
-  cluster.ask_to_stop(1);
+  cluster.request_stop(1);
   ASSERT_TRUE(cluster.world.run_until([&] { return !cluster.machine(1).is_running(); }, 10 * TestCluster::second_us));
   ASSERT_TRUE(cluster.world.run_until([&] { return deleted == 30; }, 60 * TestCluster::second_us));
 }
@@ -291,7 +293,7 @@ TEST(Cluster, metadata_may_change_during_broker_shutdown) {
 TEST(Cluster, brokers_survive_controller_restart) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await make_topic(client, 2);
     // Both brokers allocate a producer ID block.
@@ -302,9 +304,9 @@ TEST(Cluster, brokers_survive_controller_restart) {
   EXPECT_EQ(sent.failures, 0) << "no controller is needed to produce";
   cluster.start_controller();
   cluster.run_client([&](Cluster& client) -> task<void> {
-    const auto made =
+    const auto created =
         co_await client::create_topic(client, {.name = "later", .partitions = 3, .replication_factor = 2});
-    EXPECT_TRUE(made) << made.error().to_string();
+    EXPECT_TRUE(created) << created.error().to_string();
   });
 }
 

@@ -24,16 +24,16 @@ struct ConnectionLimits {
   std::map<std::string, int32_t, std::less<>> max_connections_per_ip_overrides;
   int32_t max_creation_rate_per_ip_per_s = no_limit;  // the default per-IP connection_creation_rate
   std::map<std::string, int32_t, std::less<>> max_creation_rate_per_ip_overrides;
-  struct OfListener {
+  struct ListenerLimits {
     int32_t max_connections = no_limit;          // listener.name.X.max.connections
     int32_t max_creation_rate_per_s = no_limit;  // listener.name.X.max.connection.creation.rate
     bool is_protected = false;                   // inter.broker.listener.name
   };
-  std::vector<OfListener> listeners;  // indexed by listener
+  std::vector<ListenerLimits> listeners;  // indexed by listener
 };
 
 // The limit that is delaying new connections.
-enum class Bound : uint8_t { none, node, listener, rate };
+enum class LimitKind : uint8_t { none, node, listener, rate };
 
 class ConnectionQuotas {
  public:
@@ -44,8 +44,8 @@ class ConnectionQuotas {
 
   // Whether a listener must wait before accepting a connection. For a rate limit, `delay_us` is the time to wait.
   struct Wait {
-    Bound bound = Bound::none;
-    int64_t for_us = 0;  // only for a rate limit
+    LimitKind bound = LimitKind::none;
+    int64_t delay_us = 0;  // only for a rate limit
   };
   [[nodiscard]] Wait wait(size_t listener, int64_t now_us);
 
@@ -61,28 +61,28 @@ class ConnectionQuotas {
  private:
   // A token bucket: the number of connections that may be accepted now. It holds up to ten seconds' worth, like Kafka's
   // ten full windows.
-  struct Allowance {
-    double ready = 0;
-    int64_t counted_us = INT64_MIN;
+  struct Bucket {
+    double tokens = 0;
+    int64_t last_refill_us = INT64_MIN;
 
     void refill(int32_t rate_per_s, int64_t now_us);
     [[nodiscard]] int64_t wait_us(int32_t rate_per_s) const;
   };
   struct Listener {
     int32_t open = 0;
-    Allowance allowance;
+    Bucket bucket;
   };
 
   [[nodiscard]] bool is_protected(size_t listener) const;
-  [[nodiscard]] bool is_too_fast(std::string_view host, int64_t now_us);
+  [[nodiscard]] bool exceeds_ip_rate(std::string_view host, int64_t now_us);
 
   ConnectionLimits limits_;
   std::vector<Listener> listeners_;
   int32_t total_ = 0;
-  Allowance allowance_;
+  Bucket bucket_;
   std::map<std::string, int32_t, std::less<>> by_host_;
-  std::map<std::string, Allowance, std::less<>> allowances_by_host_;  // only for addresses with a rate quota
-  size_t next_sweep_ = 0;                                             // sweep when the map reaches this size
+  std::map<std::string, Bucket, std::less<>> buckets_by_host_;  // only for addresses with a rate quota
+  size_t next_sweep_ = 0;                                       // sweep when the map reaches this size
 };
 
 }  // namespace moldau::server

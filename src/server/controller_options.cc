@@ -54,19 +54,18 @@ controller::ControllerOptions controller_options(runtime::Environment& environme
   options.default_min_insync_replicas = node.topic_defaults.min_insync_replicas;
   options.default_unclean_leader_election_enable = node.topic_defaults.unclean_leader_election_enable;
   options.broker_session_timeout_ms = node.quorum.broker_session_timeout_ms;
-  constexpr int64_t longest_interval_s = INT64_MAX / 1000;
+  constexpr int64_t max_interval_s = INT64_MAX / 1000;
   if (node.quorum.auto_leader_rebalance_enable)
-    options.leader_balance_interval_ms =
-        std::min(node.quorum.leader_imbalance_check_interval_s, longest_interval_s) * 1000;
+    options.leader_balance_interval_ms = std::min(node.quorum.leader_imbalance_check_interval_s, max_interval_s) * 1000;
   else
     options.leader_balance_interval_ms = 0;
   options.unclean_election_interval_ms = node.quorum.unclean_leader_election_interval_ms;
   const auto number = [&config](std::string_view key) {
-    return static_cast<int32_t>(metadata::node_integer(config.given, key));
+    return static_cast<int32_t>(metadata::node_integer(config.static_config, key));
   };
   options.mutation_quota_window = {.samples = number("controller.quota.window.num"),
                                    .sample_s = number("controller.quota.window.size.seconds")};
-  options.config = {.node_id = node.node_id.value(), .fixed = &config.given, .is_controller = true};
+  options.config = {.node_id = node.node_id.value(), .static_config = &config.static_config, .is_controller = true};
   options.random_uuid = [&environment] { return runtime::random_uuid(environment); };
   options.random = [&environment] { return environment.random(); };
   return options;
@@ -88,16 +87,16 @@ task<result<metadata::MetadataRecords, std::string>> read_bootstrap_records(runt
   co_return records;
 }
 
-metadata::MetadataRecords bootstrap_of_cluster() {
-  const auto levels = metadata::levels_of_new_cluster({});
+metadata::MetadataRecords default_bootstrap_records() {
+  const auto levels = metadata::bootstrap_feature_levels({});
   MOLDAU_ASSERT_MSG(levels.has_value(), "the default feature levels are inconsistent");
   return metadata::bootstrap_records(*levels);
 }
 
-replicas::StorageFormat first_format(const metadata::NodeConfig& config) {
+replicas::StorageFormat initial_format(const metadata::NodeConfig& config) {
   replicas::StorageFormat format;
   // Every controller must bootstrap the log with the same features, since any of them may become the first leader.
-  if (config.may_have_company()) format.bootstrap = bootstrap_of_cluster();
+  if (config.may_have_peers()) format.bootstrap = default_bootstrap_records();
   if (config.is_controller && config.quorum.voters.size() > 1) {
     format.voters.emplace();
     format.kraft_version = 0;

@@ -22,9 +22,9 @@ namespace moldau::server {
 [[nodiscard]] runtime::task<result<metadata::MetadataRecords, std::string>> read_bootstrap_records(
     runtime::FileSystem& files, const std::string& directory);
 // The bootstrap records for a cluster whose nodes format their directories automatically on first startup.
-[[nodiscard]] metadata::MetadataRecords bootstrap_of_cluster();
+[[nodiscard]] metadata::MetadataRecords default_bootstrap_records();
 // The format that a node applies to unformatted directories on first startup. It does not depend on the other voters.
-[[nodiscard]] replicas::StorageFormat first_format(const metadata::NodeConfig& config);
+[[nodiscard]] replicas::StorageFormat initial_format(const metadata::NodeConfig& config);
 // The controller and broker registration requests for this incarnation of the node.
 [[nodiscard]] protocol::ControllerRegistrationRequest controller_registration(runtime::Environment& environment,
                                                                               const metadata::NodeConfig& config);

@@ -25,7 +25,7 @@ task<void> set_broker_setting(TestBroker& broker, std::string name, std::string 
   auto& config = resource.configs.emplace_back();
   config.name = std::move(name);
   config.value = std::move(value);
-  const auto response = co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(request);
+  const auto response = co_await broker.send<protocol::IncrementalAlterConfigsResponse>(request);
   EXPECT_EQ(response.responses.at(0).error_code, ErrorCode::none);
 }
 
@@ -34,7 +34,7 @@ task<void> create_topic_t(TestBroker& broker) {
   auto& topic = request.topics.emplace_back();
   topic.name = "t";
   topic.num_partitions = topic.replication_factor = 1;
-  EXPECT_EQ((co_await broker.ask<protocol::CreateTopicsResponse>(request)).topics.at(0).error_code, ErrorCode::none);
+  EXPECT_EQ((co_await broker.send<protocol::CreateTopicsResponse>(request)).topics.at(0).error_code, ErrorCode::none);
 }
 
 task<ErrorCode> produce_sequence(TestBroker& broker, int32_t sequence, bool is_transactional = false) {
@@ -51,7 +51,7 @@ task<ErrorCode> produce_sequence(TestBroker& broker, int32_t sequence, bool is_t
   auto& topic = request.topic_data.emplace_back();
   topic.name = "t";
   topic.partition_data.emplace_back().records = protocol::Records(batch);
-  const auto response = co_await broker.ask<protocol::ProduceResponse>(request, 11);
+  const auto response = co_await broker.send<protocol::ProduceResponse>(request, 11);
   co_return response.responses.at(0).partition_responses.at(0).error_code;
 }
 
@@ -80,7 +80,7 @@ TEST(DynamicSettings, results_are_in_request_order) {
       resource.resource_type = static_cast<int8_t>(name == "1" ? ResourceType::broker_logger : ResourceType::topic);
       resource.resource_name = name;
     }
-    const auto response = co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(request);
+    const auto response = co_await broker.send<protocol::IncrementalAlterConfigsResponse>(request);
     std::vector<std::string> result_names;
     for (const auto& result : response.responses) result_names.push_back(result.resource_name);
     EXPECT_EQ(result_names, names);

@@ -14,7 +14,7 @@ struct TwoDirectoryWorld {
     node = cluster.starting_node(1);
     EXPECT_TRUE(cluster.run_until_ready());
   }
-  void fail_one() const {
+  void fail_directory() const {
     replicas::Replicas& replicas = node->broker().replicas;
     replicas.first_shard().shard.post(
         [&replicas] { replicas.directories->find("/b")->files->health()->set_offline("injected failure"); });
@@ -29,14 +29,14 @@ struct TwoDirectoryWorld {
 
 TEST(FailedDirectory, reported_failure_does_not_stop_broker) {
   TwoDirectoryWorld world;
-  world.fail_one();
+  world.fail_directory();
   EXPECT_FALSE(world.stops_within(3 * world.timeout_us));
 }
 
 TEST(FailedDirectory, unreported_failure_stops_broker_after_timeout) {
   TwoDirectoryWorld world;
   world.cluster.kill(TestCluster::controller_id);
-  world.fail_one();
+  world.fail_directory();
   EXPECT_FALSE(world.stops_within(world.timeout_us));
   // The in-flight attempt can take up to request.timeout.ms more.
   EXPECT_TRUE(world.stops_within(30 * TestCluster::second_us));

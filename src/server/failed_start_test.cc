@@ -22,8 +22,9 @@ TEST(FailedStart, is_not_marked_as_clean_shutdown) {
   world.crash(server);
   done = false;
   world.boot(server, [&](runtime::Environment& environment) -> task<void> {
-    const auto taken = environment.network().listen({"10.0.0.1", 9092}, [](std::unique_ptr<runtime::Connection>) {});
-    EXPECT_TRUE(taken);
+    const auto conflicting_listener =
+        environment.network().listen({"10.0.0.1", 9092}, [](std::unique_ptr<runtime::Connection>) {});
+    EXPECT_TRUE(conflicting_listener);
     Node node(environment, test_config());
     const auto started = co_await node.start();
     EXPECT_FALSE(started);

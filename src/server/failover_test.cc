@@ -20,13 +20,13 @@ using runtime::task;
 class FailoverWorld {
  public:
   FailoverWorld() {
-    cluster.world.wire().faults.off = 0;   // the machine outlives the process, and refuses connections
-    cluster.world.wire().faults.slow = 0;  // exclude TCP retransmission delays
+    cluster.world.wire().faults.powered_off = 0;  // the machine outlives the process, and refuses connections
+    cluster.world.wire().faults.slow = 0;         // exclude TCP retransmission delays
     EXPECT_TRUE(cluster.run_until_ready());
     cluster.spawn_client([this](Cluster& client) { return write_everywhere(client); });
     await_writes();
     cluster.world.run_for(TestCluster::second_us);
-    for (Progress& partition : partitions_) partition.longest_pause_us = 0;
+    for (Progress& partition : partitions_) partition.max_stall_us = 0;
   }
 
   void kill(int id) {
@@ -36,9 +36,9 @@ class FailoverWorld {
   }
 
   // Runs until each partition has accepted a new write. Returns the longest gap between writes to any partition.
-  int64_t longest_pause_ms() {
+  int64_t max_stall_ms() {
     await_writes();
-    return std::ranges::max(partitions_, {}, &Progress::longest_pause_us).longest_pause_us / 1000;
+    return std::ranges::max(partitions_, {}, &Progress::max_stall_us).max_stall_us / 1000;
   }
 
   TestCluster cluster{3, 1, "min.insync.replicas=2\n", TestCluster::Controllers::every_broker};
@@ -48,7 +48,7 @@ class FailoverWorld {
   struct Progress {
     int64_t sent_us = 0;
     int64_t acknowledged_us = 0;
-    int64_t longest_pause_us = 0;
+    int64_t max_stall_us = 0;
   };
   static constexpr int32_t partition_count = 3;  // one leader per node
 
@@ -66,20 +66,20 @@ class FailoverWorld {
     runtime::Scope writers;
     for (int id = 1; id <= 3; ++id)
       for (int32_t partition = 0; partition < partition_count; ++partition)
-        writers.spawn(write_on(client.environment(), id, partition));
+        writers.spawn(write_loop(client.environment(), id, partition));
     co_await writers.join();
   }
 
-  task<void> write_on(runtime::Environment& environment, int id, int32_t partition) {
+  task<void> write_loop(runtime::Environment& environment, int id, int32_t partition) {
     protocol::BatchBuilder builder({});
     builder.append(1'750'000'000'000, std::nullopt, as_bytes("value"));
     const Bytes batch = builder.finish();
     protocol::ProduceRequest request;
     request.acks = -1;
     request.timeout_ms = 30'000;
-    auto& to = request.topic_data.emplace_back();
-    to.name = "t";
-    auto& data = to.partition_data.emplace_back();
+    auto& topic_data = request.topic_data.emplace_back();
+    topic_data.name = "t";
+    auto& data = topic_data.partition_data.emplace_back();
     data.index = partition;
     data.records = protocol::Records(batch);
     runtime::Scope reader;
@@ -89,11 +89,11 @@ class FailoverWorld {
     Progress& progress = partitions_.at(static_cast<size_t>(partition));
     while (connection) {
       const int64_t sent_us = cluster.world.now_us();
-      const auto answer = co_await (*connection)->call<protocol::ProduceResponse>(request, request.timeout_ms, 12);
-      if (!answer) break;
-      if (answer->message.responses.at(0).partition_responses.at(0).error_code == protocol::ErrorCode::none) {
+      const auto response = co_await (*connection)->call<protocol::ProduceResponse>(request, request.timeout_ms, 12);
+      if (!response) break;
+      if (response->message.responses.at(0).partition_responses.at(0).error_code == protocol::ErrorCode::none) {
         const int64_t now_us = cluster.world.now_us();
-        progress = {sent_us, now_us, std::max(progress.longest_pause_us, now_us - progress.acknowledged_us)};
+        progress = {sent_us, now_us, std::max(progress.max_stall_us, now_us - progress.acknowledged_us)};
       }
       co_await runtime::sleep_ms(50);
     }
@@ -110,7 +110,7 @@ TEST(Failover, writes_resume_within_one_second_of_crash) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;
     world.kill(id);
-    EXPECT_LT(world.longest_pause_ms(), 1'000) << "node " << id;
+    EXPECT_LT(world.max_stall_ms(), 1'000) << "node " << id;
   }
 }
 
@@ -118,10 +118,10 @@ TEST(Failover, controlled_shutdown_is_fast_and_stalls_writes_for_under_two_secon
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;
     TestCluster& cluster = world.cluster;
-    cluster.ask_to_stop(id);
+    cluster.request_stop(id);
     EXPECT_TRUE(cluster.world.run_until([&] { return !cluster.machine(id).is_running(); }, 5 * TestCluster::second_us))
         << "node " << id;
-    EXPECT_LT(world.longest_pause_ms(), 2'000) << "node " << id;
+    EXPECT_LT(world.max_stall_ms(), 2'000) << "node " << id;
   }
 }
 
@@ -129,7 +129,7 @@ TEST(Failover, writes_resume_within_fifteen_seconds_when_node_is_paused) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;
     world.cluster.world.pause(world.cluster.machine(id), 600 * TestCluster::second_us);
-    EXPECT_LT(world.longest_pause_ms(), 15'000) << "node " << id;
+    EXPECT_LT(world.max_stall_ms(), 15'000) << "node " << id;
   }
 }
 
@@ -140,7 +140,7 @@ TEST(Failover, writes_resume_within_fifteen_seconds_when_node_is_isolated) {
     TestCluster& cluster = world.cluster;
     for (int other = 1; other <= 3; ++other)
       if (other != id) cluster.world.wire().block_both(cluster.machine(id).host, cluster.machine(other).host);
-    EXPECT_LT(world.longest_pause_ms(), 15'000) << "node " << id;
+    EXPECT_LT(world.max_stall_ms(), 15'000) << "node " << id;
   }
 }
 

@@ -26,15 +26,15 @@ class FetchWakeUp : public testing::Test {
   static int64_t now_ms() { return runtime::Shard::current().now_ms(); }
 
   // Returns a caught-up fetch session with the leader of partition 0, on a dedicated connection.
-  static task<SessionReader> idle_reader(Cluster& own) {
+  static task<SessionReader> idle_reader(Cluster& cluster) {
     co_await runtime::sleep_ms(1000);
-    const auto broker = co_await own.broker(co_await leader_of(own));
-    SessionReader reader(*broker, **co_await own.topic(topic));
+    const auto broker = co_await cluster.broker(co_await leader_of(cluster));
+    SessionReader reader(*broker, **co_await cluster.topic(topic));
     for (int i = 0; i < 2; ++i) EXPECT_TRUE(co_await reader.fetch(0));
     co_return reader;
   }
   // Starts a consumer that fetches and updates `positions` until the test ends or partition 0 returns an error.
-  void follow(int32_t max_wait_ms = long_wait_ms) {
+  void start_consumer(int32_t max_wait_ms = long_wait_ms) {
     nodes->spawn_client([this, max_wait_ms](Cluster& cluster) { return keep_fetching(cluster, max_wait_ms); });
     ASSERT_TRUE(nodes->world.run_until([this] { return !positions.empty(); }, 5 * TestCluster::second_us));
   }
@@ -53,19 +53,19 @@ class FetchWakeUp : public testing::Test {
   }
 
   std::vector<SessionReader::Position> positions;
-  Sent sent;
+  ProduceResults sent;
   std::optional<TestCluster> nodes;
 };
 
 TEST_F(FetchWakeUp, every_record_is_replicated_and_consumed_immediately) {
   start(3);
   create(3);
-  follow();
+  start_consumer();
   nodes->run_client([this](Cluster& cluster) -> task<void> {
     for (int i = 0; i < 20; ++i) {
-      const int64_t began_ms = now_ms();
+      const int64_t start_ms = now_ms();
       co_await produce(cluster, i, 1, sent, 50);
-      EXPECT_LT(now_ms() - began_ms, 1000);
+      EXPECT_LT(now_ms() - start_ms, 1000);
       EXPECT_EQ(positions[0].offset, i + 1);
     }
   });
@@ -88,17 +88,17 @@ TEST_F(FetchWakeUp, new_partition_does_not_wait_for_pending_fetch) {
   nodes->run_client([this](Cluster& cluster) -> task<void> {
     EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "idle", .partitions = 6, .replication_factor = 3}));
     co_await runtime::sleep_ms(3000);
-    const int64_t began_ms = now_ms();
+    const int64_t start_ms = now_ms();
     co_await make_topic(cluster, 3);
     co_await produce(cluster, 0, 1, sent);
-    EXPECT_LT(now_ms() - began_ms, 2000);
+    EXPECT_LT(now_ms() - start_ms, 2000);
   });
 }
 
 TEST_F(FetchWakeUp, a_new_log_start_reaches_followers_and_consumers) {
   start(3, "");
   create(3);
-  follow(500);
+  start_consumer(500);
   nodes->run_client([this](Cluster& cluster) -> task<void> {
     co_await produce(cluster, 0, 2, sent, 2000);
     protocol::DeleteRecordsRequest request;
@@ -106,8 +106,8 @@ TEST_F(FetchWakeUp, a_new_log_start_reaches_followers_and_consumers) {
     request.topics.emplace_back().name = topic;
     request.topics[0].partitions.emplace_back().offset = 1;
     const auto leader = co_await cluster.broker(co_await leader_of(cluster));
-    const auto reply = co_await (*leader)->call<protocol::DeleteRecordsResponse>(request);
-    EXPECT_EQ(reply->message.topics.at(0).partitions.at(0).error_code, ErrorCode::none)
+    const auto response = co_await (*leader)->call<protocol::DeleteRecordsResponse>(request);
+    EXPECT_EQ(response->message.topics.at(0).partitions.at(0).error_code, ErrorCode::none)
         << "DeleteRecords waits for the followers";
     co_await runtime::sleep_ms(1000);
     EXPECT_EQ(positions[0].log_start_offset, 1);
@@ -130,7 +130,7 @@ TEST_F(FetchWakeUp, followers_learn_the_high_watermark_of_the_last_record) {
 TEST_F(FetchWakeUp, a_consumer_learns_that_its_topic_was_deleted) {
   start(1);
   create(1);
-  follow();
+  start_consumer();
   nodes->run_client([](Cluster& cluster) -> task<void> { EXPECT_TRUE(co_await client::delete_topic(cluster, topic)); });
   EXPECT_NE(error_after(1), ErrorCode::none);
 }
@@ -141,7 +141,7 @@ TEST_F(FetchWakeUp, idle_consumer_sees_revoked_read_permission) {
         "true\n",
         TestCluster::Controllers::every_broker);
   create(1);
-  follow(500);
+  start_consumer(500);
   nodes->run_client([](Cluster& cluster) -> task<void> {
     protocol::CreateAclsRequest request;  // only another principal may read the topic
     request.creations = {{.resource_type = 2,
@@ -158,7 +158,7 @@ TEST_F(FetchWakeUp, idle_consumer_sees_revoked_read_permission) {
 TEST_F(FetchWakeUp, without_controllers_an_idle_leader_serves_while_it_has_followers) {
   start(2, "");
   create(2);
-  follow(500);
+  start_consumer(500);
   nodes->kill(TestCluster::controller_id);
   EXPECT_EQ(error_after(30), ErrorCode::none);
   nodes->world.wire().block_both("10.0.0.1", "10.0.0.2");
@@ -198,9 +198,9 @@ TEST_F(FetchWakeUp, idle_follower_refetches_records_truncated_by_repair) {
     follower = 3 - co_await leader_of(cluster);
     id = (*co_await cluster.topic(topic))->id;
   });
-  replicas::ReplicaShard& home = brokers.at(static_cast<size_t>(follower - 1))->broker().replicas.home_of(id, 0);
-  storage::Log& log = home.find(id, 0)->log();
-  home.shard.post([&] { log.note_damage({.from = Offset(0)}, "injected corruption"); });
+  replicas::ReplicaShard& owner = brokers.at(static_cast<size_t>(follower - 1))->broker().replicas.shard_of(id, 0);
+  storage::Log& log = owner.find(id, 0)->log();
+  owner.shard.post([&] { log.record_corruption({.from = Offset(0)}, "injected corruption"); });
   for (const int64_t end : {0, 1})
     EXPECT_TRUE(
         nodes->world.run_until([&] { return log.log_end_offset() == Offset(end); }, 60 * TestCluster::second_us));

@@ -16,7 +16,7 @@ Bytes log_bytes_in(TestCluster& cluster, int broker, const std::string& director
   for (const std::string& path : disk.files(directory)) {
     runtime::simulated::InodePtr file;
     if (!path.contains("/orders-0/") || !path.ends_with(".log") || disk.find(path, file) != 0) continue;
-    all.insert(all.end(), file->seen.begin(), file->seen.end());
+    all.insert(all.end(), file->cached.begin(), file->cached.end());
   }
   return all;
 }
@@ -26,13 +26,13 @@ std::string directory_with_log(TestCluster& cluster, int broker) {
 }
 std::string other_directory(const std::string& directory) { return directory == "/a" ? "/b" : "/a"; }
 
-task<void> move_at(Cluster& client, int32_t broker, std::string directory) {
+task<void> move_replica(Cluster& client, int32_t broker, std::string directory) {
   protocol::AlterReplicaLogDirsRequest request;
   request.dirs.push_back({.path = std::move(directory)});
   request.dirs[0].topics.push_back({.name = topic, .partitions = {0}});
   const auto connection = co_await client.broker(broker);
-  const auto reply = co_await (*connection)->call<protocol::AlterReplicaLogDirsResponse>(std::move(request));
-  EXPECT_EQ(reply->message.results.at(0).partitions.at(0).error_code, protocol::ErrorCode::none);
+  const auto response = co_await (*connection)->call<protocol::AlterReplicaLogDirsResponse>(std::move(request));
+  EXPECT_EQ(response->message.results.at(0).partitions.at(0).error_code, protocol::ErrorCode::none);
 }
 
 task<void> set_move_rate(Cluster& client, int32_t broker, std::optional<std::string> rate) {
@@ -46,7 +46,7 @@ TEST(FollowerMoves, keep_every_record_while_producers_append) {
     SCOPED_TRACE(seed);
     TestCluster cluster(2, seed, "log.dirs=/a,/b\n");
     ASSERT_TRUE(cluster.run_until_ready());
-    Sent sent;
+    ProduceResults sent;
     int32_t leader = -1;
     std::string target;
     cluster.run_client([&](Cluster& client) -> task<void> {
@@ -56,7 +56,7 @@ TEST(FollowerMoves, keep_every_record_while_producers_append) {
       target = other_directory(directory_with_log(cluster, 3 - leader));
       runtime::Scope producer;
       producer.spawn(produce(client, 10, 100, sent));
-      co_await move_at(client, 3 - leader, target);
+      co_await move_replica(client, 3 - leader, target);
       co_await producer.join();
       co_await runtime::sleep_ms(5000);
     });
@@ -72,7 +72,7 @@ TEST(FollowerMoves, keep_every_record_while_producers_append) {
 TEST(FollowerMoves, truncate_future_log_along_with_follower) {
   TestCluster cluster(2, 1, "log.dirs=/a,/b\n");
   ASSERT_TRUE(cluster.run_until_ready());
-  Sent sent;
+  ProduceResults sent;
   int32_t deposed = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await make_topic(client, 2);
@@ -91,7 +91,8 @@ TEST(FollowerMoves, truncate_future_log_along_with_follower) {
         co_await producer.send({.topic = topic, .partition = 0, .value = to_bytes("lost")}, [](const auto&) {}));
     co_await producer.flush();
     co_await producer.close();
-    co_await move_at(client, deposed, other_directory(source));  // copies everything, then is throttled for a minute
+    co_await move_replica(client, deposed,
+                          other_directory(source));  // copies everything, then is throttled for a minute
   });
   ASSERT_GT(log_bytes_in(cluster, deposed, source).size(), common_bytes);
   cluster.world.run_for(15 * TestCluster::second_us);

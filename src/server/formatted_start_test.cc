@@ -31,7 +31,7 @@ const metadata::MetadataImage& image_of(TestBroker& broker) { return *broker.bro
 // --- formatted by Moldau ---
 
 task<void> format(runtime::Environment& environment) {
-  const auto levels = metadata::levels_of_new_cluster({.release = "4.0", .chosen = {{"transaction.version", 1}}});
+  const auto levels = metadata::bootstrap_feature_levels({.release = "4.0", .overrides = {{"transaction.version", 1}}});
   const metadata::LoadedConfig config = test_config(one_directory);
   const auto directories = co_await replicas::DirectorySet::open(
       environment, config.node, {.cluster_id = "chosen", .bootstrap = metadata::bootstrap_records(*levels)});
@@ -61,10 +61,10 @@ TEST(FormattedStart, directory_from_another_cluster_is_not_reformatted) {
   prepare(machine, format);
   prepare(machine, [](runtime::Environment& environment) -> task<void> {
     const metadata::LoadedConfig config = test_config({"log.dirs=/data,/new"});
-    const auto refused = co_await replicas::DirectorySet::open(environment, config.node, {.cluster_id = "other"});
-    EXPECT_FALSE(refused);
-    if (!refused)
-      EXPECT_EQ(refused.error(),
+    const auto rejected = co_await replicas::DirectorySet::open(environment, config.node, {.cluster_id = "other"});
+    EXPECT_FALSE(rejected);
+    if (!rejected)
+      EXPECT_EQ(rejected.error(),
                 "/data belongs to cluster chosen, not to other: set log.dirs to a directory from cluster other or to "
                 "an empty directory");
     EXPECT_FALSE(co_await environment.files().status("/new")) << "nothing was created";

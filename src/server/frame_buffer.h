@@ -42,12 +42,12 @@ struct Frame {
   ByteView bytes;  // without the size prefix
 };
 
-enum class FrameFault : uint8_t { negative_size, too_large };
+enum class FrameError : uint8_t { negative_size, too_large };
 
 class FrameBuffer {
  public:
   static constexpr size_t initial_block_bytes = 16 << 10;
-  static constexpr size_t usual_block_bytes = 64 << 10;
+  static constexpr size_t default_block_bytes = 64 << 10;
 
   FrameBuffer(MemoryBudget& budget, uint32_t max_frame_bytes);
 
@@ -60,7 +60,7 @@ class FrameBuffer {
   [[nodiscard]] uint32_t max_frame_bytes() const { return max_frame_bytes_; }
 
   // Returns the next complete frame, null if it is incomplete, or an error if its size is invalid.
-  [[nodiscard]] result<std::optional<Frame>, FrameFault> next();
+  [[nodiscard]] result<std::optional<Frame>, FrameError> next();
 
   // Returns space for at least one byte. Call after next() has returned null. May copy the incomplete frame to a new
   // block.
@@ -86,7 +86,7 @@ class FrameBuffer {
   }
 
  private:
-  [[nodiscard]] size_t wanted_capacity() const;
+  [[nodiscard]] size_t target_capacity() const;
   [[nodiscard]] bool has_room() const;
   [[nodiscard]] bool exceeds_budget() const;
   [[nodiscard]] MutableByteView offer();

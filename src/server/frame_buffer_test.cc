@@ -16,10 +16,10 @@ Bytes frame_of(size_t size, int seed) {
 
 void feed(FrameBuffer& buffer, ByteView bytes) {
   while (!bytes.empty()) {
-    const MutableByteView room = buffer.space();
-    ASSERT_FALSE(room.empty());
-    const size_t step = std::min(room.size(), bytes.size());
-    std::memcpy(room.data(), bytes.data(), step);
+    const MutableByteView space = buffer.space();
+    ASSERT_FALSE(space.empty());
+    const size_t step = std::min(space.size(), bytes.size());
+    std::memcpy(space.data(), bytes.data(), step);
     buffer.filled(step);
     bytes = bytes.subspan(step);
     if (!bytes.empty()) ASSERT_FALSE(buffer.next()->has_value()) << "the test feeds one frame at a time";
@@ -39,7 +39,7 @@ TEST(FrameBuffer, returns_whole_frames_however_the_bytes_arrive) {
     stream.insert(stream.end(), frame.begin(), frame.end());
   }
   std::vector<Frame> held;  // keeps some frames alive, like pending requests
-  size_t at = 0;
+  size_t position = 0;
   int seen = 0;
   while (seen < 300) {
     auto next = buffer.next();
@@ -52,11 +52,11 @@ TEST(FrameBuffer, returns_whole_frames_however_the_bytes_arrive) {
       ++seen;
       continue;
     }
-    const MutableByteView room = buffer.space();
-    const size_t step = std::min({room.size(), stream.size() - at, size_t{1} + random() % 100'000});
-    std::memcpy(room.data(), stream.data() + at, step);
+    const MutableByteView space = buffer.space();
+    const size_t step = std::min({space.size(), stream.size() - position, size_t{1} + random() % 100'000});
+    std::memcpy(space.data(), stream.data() + position, step);
     buffer.filled(step);
-    at += step;
+    position += step;
   }
 }
 
@@ -64,10 +64,10 @@ TEST(FrameBuffer, rejects_invalid_frame_sizes) {
   MemoryBudget budget(1 << 20);
   FrameBuffer negative(budget, 1000);
   feed(negative, from_hex("ffffffff"));
-  EXPECT_EQ(negative.next().error(), FrameFault::negative_size);
+  EXPECT_EQ(negative.next().error(), FrameError::negative_size);
   FrameBuffer large(budget, 1000);
   feed(large, from_hex("000003e9"));
-  EXPECT_EQ(large.next().error(), FrameFault::too_large);
+  EXPECT_EQ(large.next().error(), FrameError::too_large);
 }
 
 TEST(FrameBuffer, does_not_allocate_declared_frame_size) {
@@ -103,7 +103,7 @@ TEST(FrameBuffer, keeps_no_large_block_between_requests) {
   feed(buffer, frame_of(1'000'000, 1));
   ASSERT_TRUE(buffer.next()->has_value());
   (void)buffer.space();
-  EXPECT_LE(budget.used_bytes, FrameBuffer::usual_block_bytes);
+  EXPECT_LE(budget.used_bytes, FrameBuffer::default_block_bytes);
 }
 
 TEST(FrameBuffer, starts_the_next_frame_after_a_large_one_in_another_block) {
@@ -115,25 +115,25 @@ TEST(FrameBuffer, starts_the_next_frame_after_a_large_one_in_another_block) {
 }
 
 TEST(BlockCache, keeps_blocks_of_useful_size_up_to_its_limit) {
-  SpareMemory spare;
+  BlockCache cache;
   size_t capacity = 1'000'000;
-  auto memory = spare.take(capacity);
+  auto memory = cache.acquire(capacity);
   EXPECT_EQ(capacity, 1U << 20);
   const std::byte* const first = memory.get();
-  spare.give_back(std::move(memory), capacity);
+  cache.release(std::move(memory), capacity);
   size_t small = 300'000;
-  const auto other = spare.take(small);
+  const auto other = cache.acquire(small);
   EXPECT_NE(other.get(), first) << "a block of 1 MiB for 300 kB would waste the budget";
   capacity = 900'000;
-  memory = spare.take(capacity);
+  memory = cache.acquire(capacity);
   EXPECT_EQ(memory.get(), first);
   EXPECT_EQ(capacity, 1U << 20);
-  spare.give_back(std::move(memory), capacity);
-  for (int i = 0; i < 10; ++i) spare.give_back(std::make_unique<std::byte[]>(700'000), 700'000);
-  EXPECT_LE(spare.kept_bytes(), SpareMemory::max_kept_bytes);
-  spare.give_back(std::make_unique<std::byte[]>(3 << 20), 3 << 20);
-  spare.give_back(std::make_unique<std::byte[]>(1000), 1000);
-  EXPECT_EQ(spare.kept_bytes(), 1'400'000U);
+  cache.release(std::move(memory), capacity);
+  for (int i = 0; i < 10; ++i) cache.release(std::make_unique<std::byte[]>(700'000), 700'000);
+  EXPECT_LE(cache.cached_bytes(), BlockCache::max_cached_bytes);
+  cache.release(std::make_unique<std::byte[]>(3 << 20), 3 << 20);
+  cache.release(std::make_unique<std::byte[]>(1000), 1000);
+  EXPECT_EQ(cache.cached_bytes(), 1'400'000U);
 }
 
 TEST(FrameBuffer, releases_its_memory) {

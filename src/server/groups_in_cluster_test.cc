@@ -13,9 +13,9 @@ constexpr auto read_topic = "orders";
 constexpr auto group = "g";
 
 task<void> make_read_topic(Cluster& cluster) {
-  const auto made =
+  const auto created =
       co_await client::create_topic(cluster, {.name = read_topic, .partitions = 1, .replication_factor = 3});
-  EXPECT_TRUE(made) << made.error().to_string();
+  EXPECT_TRUE(created) << created.error().to_string();
 }
 
 task<void> commit(Cluster& cluster, int64_t offset) {
@@ -48,7 +48,7 @@ TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
     co_await commit(client, 1);
     other = co_await coordinator(client) == 3 ? 2 : 3;
   });
-  cluster.world.wire().faults.off = 0;  // the machine refuses connections
+  cluster.world.wire().faults.powered_off = 0;  // the machine refuses connections
   cluster.world.wire().block_both(cluster.machine(other).host, cluster.machine(TestCluster::controller_id).host);
   cluster.kill(other);
   cluster.run_client([&](Cluster& client) -> task<void> {

@@ -19,20 +19,21 @@ TEST(LargeRequests, share_state_request_yields_between_partitions_when_its_turn_
   bool is_serving = false;
   world.turn_us = [&] { return is_serving ? 1'000'000 : 0; };
   size_t turns = 0;
-  const Story story = [&](TestBroker& broker) -> runtime::task<void> {
+  const Scenario scenario = [&](TestBroker& broker) -> runtime::task<void> {
     protocol::ReadShareGroupStateSummaryRequest request;
     request.topics.emplace_back().partitions.resize(partitions);
     is_serving = true;
     runtime::Scope counter;
     counter.spawn(count_turns(is_serving, turns));
-    const auto response = co_await broker.ask<protocol::ReadShareGroupStateSummaryResponse>(request);
+    const auto response = co_await broker.send<protocol::ReadShareGroupStateSummaryResponse>(request);
     is_serving = false;
     co_await counter.join();
     EXPECT_EQ(response.results.at(0).partitions.size(), partitions);
   };
   bool done = false;
-  world.boot(world.add_node("10.0.0.1", 1),
-             [&](runtime::Environment& environment) { return tell(environment, story, test_config(), done); });
+  world.boot(world.add_node("10.0.0.1", 1), [&](runtime::Environment& environment) {
+    return run_scenario(environment, scenario, test_config(), done);
+  });
   ASSERT_TRUE(world.run_until([&] { return done; }, 60'000'000));
   EXPECT_GE(turns, partitions);
 }

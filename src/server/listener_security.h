@@ -20,7 +20,7 @@ namespace moldau::server {
 struct ListenerSecurity {
   metadata::SecurityProtocol protocol = metadata::SecurityProtocol::plaintext;
   std::shared_ptr<tls::Context> tls;  // null for plaintext
-  security::PrincipalMapping certificate_names;
+  security::PrincipalMapping principal_mapping;
   security::SaslListenerPtr sasl;                      // null: no SASL
   std::shared_ptr<oauth::ProviderKeys> provider_keys;  // null: no OAUTHBEARER
   metadata::ConfigMap authentication;                  // the authentication_settings() it was built from

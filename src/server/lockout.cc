@@ -15,40 +15,42 @@ using security::ResourceType;
 
 namespace {
 
-bool lets_anybody_alter_acls(const metadata::MetadataImage& image) {
+bool has_cluster_alter_acl(const metadata::MetadataImage& image) {
   for (const auto& [id, acl] : image.acls)
-    if (acl.resource_type == static_cast<int8_t>(ResourceType::cluster) && security::is_for(acl, Operation::alter) &&
+    if (acl.resource_type == static_cast<int8_t>(ResourceType::cluster) &&
+        security::matches_operation(acl, Operation::alter) &&
         acl.permission_type == static_cast<int8_t>(metadata::AclPermission::allow))
       return true;
   return false;
 }
 
-bool has_company(const metadata::NodeConfig& config, const metadata::MetadataImage& image) {
+bool has_other_nodes(const metadata::NodeConfig& config, const metadata::MetadataImage& image) {
   const auto is_other = [&](const auto& entry) { return entry.first != config.node_id.value(); };
   return config.is_in_cluster() || std::ranges::any_of(image.brokers, is_other);
 }
 
 }  // namespace
 
-std::vector<std::string> lockouts(const metadata::NodeConfig& config, const metadata::MetadataImage& image,
-                                  const std::vector<security::Principal>& nodes) {
+std::vector<std::string> find_lockouts(const metadata::NodeConfig& config, const metadata::MetadataImage& image,
+                                       const std::vector<security::Principal>& nodes) {
   std::vector<std::string> problems;
   if (!config.authorizer) return problems;
   security::AclAuthorizer authorizer(*config.authorizer, [] { return 0; });
-  authorizer.use(std::make_shared<const security::AclIndex>(image.acls));
-  const auto may = [&](const security::Principal& principal, Operation operation) {
-    const auto& own = config.network.advertised_listeners;
-    const std::string_view host = own.empty() ? std::string_view() : own.front().host;
+  authorizer.set_acls(std::make_shared<const security::AclIndex>(image.acls));
+  const auto is_authorized = [&](const security::Principal& principal, Operation operation) {
+    const auto& listeners = config.network.advertised_listeners;
+    const std::string_view host = listeners.empty() ? std::string_view() : listeners.front().host;
     return authorizer.may({&principal, host}, {operation, ResourceType::cluster, security::cluster_name, false});
   };
   const security::Principal anonymous;
-  if (config.authorizer->super_users.empty() && !lets_anybody_alter_acls(image) && !may(anonymous, Operation::alter))
+  if (config.authorizer->super_users.empty() && !has_cluster_alter_acl(image) &&
+      !is_authorized(anonymous, Operation::alter))
     problems.emplace_back(
         "no principal is authorized to administer this cluster or add ACLs: super.users is empty. Set "
         "super.users=User:NAME");
-  if (!has_company(config, image)) return problems;
+  if (!has_other_nodes(config, image)) return problems;
   for (const security::Principal& node : nodes) {
-    if (may(node, Operation::cluster_action)) continue;
+    if (is_authorized(node, Operation::cluster_action)) continue;
     const std::string name = fmt::format("{}:{}", node.type, node.name);
     problems.push_back(fmt::format(
         "the cluster's own nodes are locked out: they connect to each other as {0}, which is not authorized for "

@@ -12,8 +12,8 @@ namespace moldau::server {
 
 // Returns a message with advice for each problem. `image` holds the ACLs known to this node; `nodes` are the principals
 // of the cluster's nodes (node_principals.h).
-[[nodiscard]] std::vector<std::string> lockouts(const metadata::NodeConfig& config,
-                                                const metadata::MetadataImage& image,
-                                                const std::vector<security::Principal>& nodes);
+[[nodiscard]] std::vector<std::string> find_lockouts(const metadata::NodeConfig& config,
+                                                     const metadata::MetadataImage& image,
+                                                     const std::vector<security::Principal>& nodes);
 
 }  // namespace moldau::server

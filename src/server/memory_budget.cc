@@ -4,14 +4,16 @@
 
 namespace moldau::server {
 
-std::unique_ptr<std::byte[]> SpareMemory::take(size_t& capacity) {
+std::unique_ptr<std::byte[]> BlockCache::acquire(size_t& capacity) {
   if (capacity >= min_block_bytes) {
-    const auto fits = [&](const Piece& piece) { return piece.capacity >= capacity && piece.capacity / 2 <= capacity; };
-    if (const auto piece = std::ranges::find_if(pieces_, fits); piece != pieces_.end()) {
-      capacity = piece->capacity;
-      kept_bytes_ -= capacity;
-      auto memory = std::move(piece->memory);
-      pieces_.erase(piece);
+    const auto fits = [&](const CachedBlock& block) {
+      return block.capacity >= capacity && block.capacity / 2 <= capacity;
+    };
+    if (const auto block = std::ranges::find_if(blocks_, fits); block != blocks_.end()) {
+      capacity = block->capacity;
+      cached_bytes_ -= capacity;
+      auto memory = std::move(block->memory);
+      blocks_.erase(block);
       return memory;
     }
     // Round up, so that frames of similar size can reuse each other's memory.
@@ -20,15 +22,15 @@ std::unique_ptr<std::byte[]> SpareMemory::take(size_t& capacity) {
   return std::make_unique_for_overwrite<std::byte[]>(capacity);
 }
 
-void SpareMemory::give_back(std::unique_ptr<std::byte[]> memory, size_t capacity) {
-  if (capacity < min_block_bytes || capacity > max_kept_bytes) return;
+void BlockCache::release(std::unique_ptr<std::byte[]> memory, size_t capacity) {
+  if (capacity < min_block_bytes || capacity > max_cached_bytes) return;
   // Drop the oldest first: the newest is still in the CPU's cache, and has the size that clients use now.
-  while (kept_bytes_ + capacity > max_kept_bytes) {
-    kept_bytes_ -= pieces_.front().capacity;
-    pieces_.erase(pieces_.begin());
+  while (cached_bytes_ + capacity > max_cached_bytes) {
+    cached_bytes_ -= blocks_.front().capacity;
+    blocks_.erase(blocks_.begin());
   }
-  pieces_.push_back({std::move(memory), capacity});
-  kept_bytes_ += capacity;
+  blocks_.push_back({std::move(memory), capacity});
+  cached_bytes_ += capacity;
 }
 
 }  // namespace moldau::server

@@ -16,23 +16,23 @@ namespace moldau::server {
 
 // Caches a few large blocks for reuse. The kernel must zero fresh pages, which accounts for a sixth of the CPU time
 // spent receiving a 1 MB produce request.
-class SpareMemory {
+class BlockCache {
  public:
   static constexpr size_t min_block_bytes = 256 << 10;
-  static constexpr size_t max_kept_bytes = 2 << 20;
+  static constexpr size_t max_cached_bytes = 2 << 20;
 
   // Returns memory of at least `capacity` bytes, and sets `capacity` to its actual size.
-  [[nodiscard]] std::unique_ptr<std::byte[]> take(size_t& capacity);
-  void give_back(std::unique_ptr<std::byte[]> memory, size_t capacity);
-  [[nodiscard]] size_t kept_bytes() const { return kept_bytes_; }
+  [[nodiscard]] std::unique_ptr<std::byte[]> acquire(size_t& capacity);
+  void release(std::unique_ptr<std::byte[]> memory, size_t capacity);
+  [[nodiscard]] size_t cached_bytes() const { return cached_bytes_; }
 
  private:
-  struct Piece {
+  struct CachedBlock {
     std::unique_ptr<std::byte[]> memory;
     size_t capacity;
   };
-  std::vector<Piece> pieces_;
-  size_t kept_bytes_ = 0;
+  std::vector<CachedBlock> blocks_;
+  size_t cached_bytes_ = 0;
 };
 
 struct MemoryBudget {
@@ -41,11 +41,11 @@ struct MemoryBudget {
   size_t limit_bytes;
   size_t used_bytes = 0;
   bool is_overdrawn = false;  // a block not counted in `used_bytes` exceeds the budget
-  SpareMemory spare;          // not counted as used
+  BlockCache cache;           // not counted as used
   runtime::Signal freed;
 
-  void take(size_t bytes) { used_bytes += bytes; }
-  void give_back(size_t bytes) {
+  void acquire(size_t bytes) { used_bytes += bytes; }
+  void release(size_t bytes) {
     MOLDAU_ASSERT(used_bytes >= bytes);
     used_bytes -= bytes;
     if (used_bytes <= limit_bytes) freed.notify_all();

@@ -31,7 +31,7 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       replicas_(environment, config_, security_.to_brokers()),
       controller_(environment),
       quorum_(environment, config_, replicas_, controller_, security_.to_controllers(),
-              [this](const std::string& why) { end(why); }),
+              [this](const std::string& reason) { on_fatal_error(reason); }),
       lifecycle_(replicas_, controller_),
       isr_updates_(replicas_, controller_),
       fetchers_(replicas_),
@@ -43,7 +43,8 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       withdrawals_(replicas_, assignments_),
       unclean_shutdown_(replicas_),
       mover_(replicas_, {cleaner_, scrubber_, assignments_}),
-      directory_failures_(replicas_, mover_, assignments_, lifecycle_, [this](const std::string& why) { end(why); }),
+      directory_failures_(replicas_, mover_, assignments_, lifecycle_,
+                          [this](const std::string& reason) { on_fatal_error(reason); }),
       remote_verifier_(
           environment,
           [this](std::string_view id) { return coordinators::transaction_coordinator_address(replicas_, id); },
@@ -68,13 +69,13 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       schedules_(replicas_, groups_, shares_,
                  [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); }),
       broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_, schedules_),
-      listeners_(environment, config_, security_, replicas_.first_shard().metrics, sessions_of_listeners()) {
-  broker_.check_config = [this](metadata::ConfigMap effective) {
+      listeners_(environment, config_, security_, replicas_.first_shard().metrics, session_callbacks()) {
+  broker_.validate_config = [this](metadata::ConfigMap effective) {
     return runtime::call_on(replicas_.first_shard().shard, [this, effective = std::move(effective)] {
       return listeners_.check(metadata::EffectiveConfig(effective));
     });
   };
-  set_obstacle("the node is starting");
+  set_not_ready_reason("the node is starting");
   // Subscribers are notified in this order: limits and cordoned directories before log placement, fetchers before
   // components that use a new leader's log, and groups before components that work on their partition's files.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
@@ -85,9 +86,9 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
 
 Node::~Node() = default;
 
-void Node::end(const std::string& why) {
-  log_error("shutting down after a fatal error: {}", why);
-  if (const auto tell = std::exchange(on_fatal, nullptr)) tell(why);
+void Node::on_fatal_error(const std::string& reason) {
+  log_error("shutting down after a fatal error: {}", reason);
+  if (const auto callback = std::exchange(on_fatal, nullptr)) callback(reason);
 }
 
 // --- startup ---
@@ -96,26 +97,27 @@ task<Outcome> Node::start() {
   started_ = true;
   // All checks that can fail startup run before anything is written, so the directories remain unchanged for another
   // attempt or for Apache Kafka.
-  MOLDAU_CO_CHECK(co_await security_.load(config_.given));
+  MOLDAU_CO_CHECK(co_await security_.load(config_.static_config));
   MOLDAU_CO_CHECK(bind());
   MOLDAU_CO_CHECK(co_await open_directories());
   replicas::DirectorySet& directories = *replicas_.directories;
-  co_await directories.forget_older_boots();
+  co_await directories.remove_stale_run_files();
   directory_failures_.attach();
-  clock_watch_ =
-      std::make_unique<replicas::ClockWatch>(environment_, replicas_.clock, directories.metadata_directory().path());
-  co_await clock_watch_->start();
+  clock_monitor_ =
+      std::make_unique<replicas::ClockMonitor>(environment_, replicas_.clock, directories.metadata_directory().path());
+  co_await clock_monitor_->start();
   make_sessions();
   {
     // Load the ACLs now: other nodes send requests before a leader is elected and metadata is published.
-    const metadata::MetadataImagePtr found = co_await quorum_.image();
-    co_await broker_.acls_changed(*found);
-    const auto nodes = co_await node_principals(environment_, config_.node.network, config_.given);
-    for (const std::string& problem : lockouts(config_.node, *found, nodes)) log_warning("{}", problem);
+    const metadata::MetadataImagePtr local_image = co_await quorum_.image();
+    co_await broker_.acls_changed(*local_image);
+    const auto nodes = co_await node_principals(environment_, config_.node.network, config_.static_config);
+    for (const std::string& problem : find_lockouts(config_.node, *local_image, nodes)) log_warning("{}", problem);
   }
-  serves_nodes_ = config_.node.is_controller;  // other voters need this node's vote
-  if (config_.node.is_in_cluster()) set_obstacle("the node is waiting for the metadata quorum to elect a leader");
-  MOLDAU_CO_CHECK(co_await quorum_.begin());
+  is_controller_serving_ = config_.node.is_controller;  // other voters need this node's vote
+  if (config_.node.is_in_cluster())
+    set_not_ready_reason("the node is waiting for the metadata quorum to elect a leader");
+  MOLDAU_CO_CHECK(co_await quorum_.start());
   if (config_.node.is_controller) MOLDAU_CO_CHECK(co_await register_controller());
   if (config_.node.is_broker) {
     MOLDAU_CO_CHECK(co_await start_broker());
@@ -128,9 +130,9 @@ task<Outcome> Node::start() {
 }
 
 task<Outcome> Node::open_directories() {
-  replicas::StorageFormat format = first_format(config_.node);
+  replicas::StorageFormat format = initial_format(config_.node);
   if (!config_.node.is_controller) {
-    set_obstacle("the node is looking for its controllers");
+    set_not_ready_reason("the node is looking for its controllers");
     MOLDAU_CO_TRY(format.cluster_id, co_await quorum_.find_cluster());
   }
   const std::string properties =
@@ -138,7 +140,7 @@ task<Outcome> Node::open_directories() {
   if (config_.node.is_controller && config_.node.is_in_cluster() && !co_await environment_.files().status(properties)) {
     if (config_.node.quorum.voters.empty()) {
       // Join an existing quorum as an observer; this node votes only after it is added as a voter (KIP-853).
-      set_obstacle("the node is looking for the other controllers");
+      set_not_ready_reason("the node is looking for the other controllers");
       MOLDAU_CO_TRY(format.cluster_id, co_await quorum_.find_cluster());
       format.voters.emplace();
     } else {
@@ -153,18 +155,18 @@ task<Outcome> Node::open_directories() {
   const bool is_new = directories.is_metadata_new();
   Outcome prepared = is_new ? co_await directories.format() : co_await quorum_.read(broker_.cluster_id);
   if (prepared) prepared = is_new ? co_await quorum_.read(broker_.cluster_id) : co_await directories.format();
-  if (!prepared) co_await directories.take_back();
+  if (!prepared) co_await directories.roll_back();
   co_return prepared;
 }
 
 // Serves the controller listener in the meantime, so that the other voters can see that this node has no cluster ID.
 task<result<std::string, std::string>> Node::agree_on_cluster_id() {
-  set_obstacle("the node is looking for the other voters");
+  set_not_ready_reason("the node is looking for the other voters");
   make_sessions();
   broker_.is_unformatted = true;
-  serves_nodes_ = true;
+  is_controller_serving_ = true;
   auto id = co_await quorum_.agree_on_cluster_id();
-  serves_nodes_ = false;
+  is_controller_serving_ = false;
   co_await stop_sessions();
   sessions_.clear();
   broker_.is_unformatted = false;
@@ -179,18 +181,18 @@ task<void> Node::stop_sessions() {
 }
 
 // With ELR enabled, this config is stored in the cluster metadata and the static value is ignored (KIP-966).
-static void check_min_insync_replicas(const metadata::ConfigMap& given, const metadata::MetadataImage& image) {
+static void check_min_insync_replicas(const metadata::ConfigMap& static_config, const metadata::MetadataImage& image) {
   const std::string key = "min.insync.replicas";
-  const auto in_file = given.find(key);
-  const metadata::ConfigMap& of_cluster = image.find_configs(metadata::ResourceType::broker, "");
-  const auto in_metadata = of_cluster.find(key);
-  if (image.feature_level(metadata::eligible_leader_replicas_feature) < 1 || in_file == given.end() ||
-      in_metadata == of_cluster.end() || in_file->second == in_metadata->second)
+  const auto static_value = static_config.find(key);
+  const metadata::ConfigMap& cluster_configs = image.find_configs(metadata::ResourceType::broker, "");
+  const auto cluster_value = cluster_configs.find(key);
+  if (image.feature_level(metadata::eligible_leader_replicas_feature) < 1 || static_value == static_config.end() ||
+      cluster_value == cluster_configs.end() || static_value->second == cluster_value->second)
     return;
   log_warning(
       "{0}={1} in this node's configuration has no effect, because the cluster's value is {2}. To change that, run: "
       "moldau cluster config --set {0}={1}",
-      key, in_file->second, in_metadata->second);
+      key, static_value->second, cluster_value->second);
 }
 
 // Other brokers may have joined a cluster that started as a single node.
@@ -204,42 +206,42 @@ task<Outcome> Node::start_broker() {
   const bool is_in_cluster = config_.node.is_in_cluster() || has_other_brokers(*co_await quorum_.image());
   if (is_in_cluster) co_await wait_for_features();
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
-  const metadata::MetadataImagePtr found = co_await quorum_.image();
-  const metadata::Broker* registered = found->find_broker(config_.node.node_id.value());
+  const metadata::MetadataImagePtr local_image = co_await quorum_.image();
+  const metadata::Broker* registered = local_image->find_broker(config_.node.node_id.value());
   const int64_t last_epoch = registered == nullptr ? -1 : registered->epoch;
-  set_obstacle("the node is registering with the controller");
+  set_not_ready_reason("the node is registering with the controller");
   protocol::BrokerRegistrationRequest registration =
       broker_registration(environment_, replicas_, broker_.cluster_id, broker_.advertised_listeners);
-  registration.incarnation_id = replicas::mark_if_due(registration.incarnation_id, registered, directories);
+  registration.incarnation_id = replicas::mark_if_trusted(registration.incarnation_id, registered, directories);
   const bool has_kept_records =
-      is_in_cluster && co_await unclean_shutdown_.has_kept_records(*found, registration.incarnation_id);
+      is_in_cluster && co_await unclean_shutdown_.has_kept_records(*local_image, registration.incarnation_id);
   if (registration.previous_broker_epoch < 0 && has_kept_records) registration.previous_broker_epoch = last_epoch;
   if (MOLDAU_MUTANT("kill-reported-as-clean-stop")) registration.previous_broker_epoch = last_epoch;
   MOLDAU_CO_CHECK(co_await lifecycle_.register_broker(std::move(registration)));
-  if (const auto begun =
+  if (const auto started =
           co_await directories.begin_run(last_epoch, replicas_.broker_epoch, replicas::is_marked(registered));
-      !begun)
-    co_return fail(begun.error().message);
-  if (!co_await quorum_.reached(Offset(replicas_.broker_epoch)))
+      !started)
+    co_return fail(started.error().message);
+  if (!co_await quorum_.wait_for_offset(Offset(replicas_.broker_epoch)))
     co_return fail(
         std::string(replicas_.is_stopping
                         ? "startup was interrupted by a shutdown request"
                         : "this broker registered with the controller, but timed out fetching the cluster metadata"));
-  set_obstacle("the node is opening its logs");
-  co_await directories.measure_room();
+  set_not_ready_reason("the node is opening its logs");
+  co_await directories.update_free_space();
   co_await quorum_.publish_to_shards();
-  co_await listeners_.settle();          // close dynamically removed static listeners before serving clients
-  co_await directories.seal(replicas_);  // records any corruption found
+  co_await listeners_.wait_for_updates();  // close dynamically removed static listeners before serving clients
+  co_await directories.seal(replicas_);    // records any corruption found
   co_await directories.finish_loading();
   logs_are_open_ = true;
   // Other nodes connect as soon as this broker is unfenced. A single node waits, since its clients would see no brokers
   // yet.
   if (is_in_cluster) broker_.ready = true;
-  are_logs_in_doubt_ = is_in_cluster && !directories.was_sealed();
+  are_logs_unverified_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
   MOLDAU_CO_CHECK(co_await lifecycle_.unfence());
   co_await isr_updates_.start();
-  maintenance_ = std::make_unique<replicas::Maintenance>(replicas_, *clock_watch_);
+  maintenance_ = std::make_unique<replicas::Maintenance>(replicas_, *clock_monitor_);
   co_await maintenance_->start();
   co_await cleaner_.start();
   co_await scrubber_.start();
@@ -248,8 +250,8 @@ task<Outcome> Node::start_broker() {
   co_await mover_.start();
   co_await directory_failures_.watch();
   cordoned_directories_.start();
-  link_watch_.start();
-  check_min_insync_replicas(config_.given, *replicas_.first_shard().image);
+  link_monitor_.start();
+  check_min_insync_replicas(config_.static_config, *replicas_.first_shard().image);
   for (const std::string& line : metadata::retired_settings_errors(*replicas_.first_shard().image))
     log_error("{}", line);
   broker_.ready = true;
@@ -258,9 +260,9 @@ task<Outcome> Node::start_broker() {
 
 // Runs before unfencing, so that a replica that is missing committed records cannot be elected.
 task<Outcome> Node::check_replicas() {
-  set_obstacle("the node is comparing its logs with other replicas");
+  set_not_ready_reason("the node is comparing its logs with other replicas");
   bool is_reported = co_await withdrawals_.report();
-  if (is_reported && are_logs_in_doubt_) {
+  if (is_reported && are_logs_unverified_) {
     co_await unclean_shutdown_.compare_logs();
     is_reported = co_await withdrawals_.report();
   }
@@ -268,11 +270,11 @@ task<Outcome> Node::check_replicas() {
   if (!is_reported)
     co_return fail(std::string(
         "the controller did not accept this broker's replica report: check that the controllers are running"));
-  are_logs_in_doubt_ = false;
+  are_logs_unverified_ = false;
   co_return Outcome{};
 }
 
-static std::optional<std::string> obstacle_to_joining(const metadata::MetadataImage& image) {
+static std::optional<std::string> feature_incompatibility(const metadata::MetadataImage& image) {
   metadata::FeatureLevels levels = image.features;
   if (image.kraft_version > 0)
     levels.insert_or_assign(std::string(metadata::kraft_version_feature), image.kraft_version);
@@ -280,27 +282,28 @@ static std::optional<std::string> obstacle_to_joining(const metadata::MetadataIm
   for (const auto& [id, broker] : image.brokers)
     if (!broker->fenced && !broker->endpoints.empty())
       bootstrap_server = fmt::format("{}:{}", broker->endpoints.front().host, broker->endpoints.front().port);
-  return metadata::obstacle_to_joining(levels, bootstrap_server);
+  return metadata::feature_compatibility_error(levels, bootstrap_server);
 }
 
 // The cluster may use feature levels that this broker does not support. Waits until they are downgraded.
 task<void> Node::wait_for_features() {
-  std::string told;
+  std::string logged_error;
   while (true) {
     const metadata::MetadataImagePtr image = co_await quorum_.image();
-    const std::optional<std::string> obstacle = obstacle_to_joining(*image);
-    if (!obstacle || replicas_.is_stopping) break;
-    if (*obstacle != told) log_warning("{}", *obstacle);
-    told = *obstacle;
-    set_obstacle(told);
+    const std::optional<std::string> error = feature_incompatibility(*image);
+    if (!error || replicas_.is_stopping) break;
+    if (*error != logged_error) log_warning("{}", *error);
+    logged_error = *error;
+    set_not_ready_reason(logged_error);
     co_await runtime::sleep_ms(features_retry_ms);
   }
-  if (!told.empty() && !replicas_.is_stopping) log_info("the cluster's features were downgraded; joining the cluster");
+  if (!logged_error.empty() && !replicas_.is_stopping)
+    log_info("the cluster's features were downgraded; joining the cluster");
 }
 
-NodeListeners::Sessions Node::sessions_of_listeners() {
+NodeListeners::SessionCallbacks Node::session_callbacks() {
   // Connections that arrive before `ready` is set are closed.
-  const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::Serve {
+  const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::ConnectionHandler {
     return [this, &ready](std::unique_ptr<runtime::Connection> connection, const std::string& listener_name) {
       // Runs on any shard. `ready` also signals that shard 0 has created `sessions_`, so check it first.
       if (ready)
@@ -309,10 +312,10 @@ NodeListeners::Sessions Node::sessions_of_listeners() {
         connection->close();
     };
   };
-  return {.of_broker = serve_if(broker_.ready),
-          .of_controller = serve_if(serves_nodes_),
+  return {.serve_broker = serve_if(broker_.ready),
+          .serve_controller = serve_if(is_controller_serving_),
           .close = [this](std::string listener_name) { return close_sessions(std::move(listener_name)); },
-          .close_one = [this] { background_.spawn(close_a_clients_connection()); }};
+          .close_one = [this] { background_.spawn(evict_client_connection()); }};
 }
 
 task<void> Node::close_sessions(std::string listener_name) {
@@ -340,7 +343,7 @@ task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
 }
 
 // Closes the longest-idle client connection on the first shard that has one.
-task<void> Node::close_a_clients_connection() {
+task<void> Node::evict_client_connection() {
   for (const auto& sessions : sessions_) {
     runtime::Shard& shard = replicas_.shards.at(static_cast<size_t>(&sessions - sessions_.data())).shard;
     const bool closed = co_await runtime::call_on(shard, [&sessions] { return runtime::ready(sessions->close_one()); });
@@ -351,8 +354,8 @@ task<void> Node::close_a_clients_connection() {
 // Registers this controller's endpoints and supported features for other nodes and tools (KIP-919).
 task<Outcome> Node::register_controller() {
   const auto response =
-      co_await controller_.ask(security::Authorized::as_node(), controller_registration(environment_, config_.node),
-                               protocol::ControllerRegistrationRequest::valid_versions.max);
+      co_await controller_.send(security::Authorized::as_node(), controller_registration(environment_, config_.node),
+                                protocol::ControllerRegistrationRequest::valid_versions.max);
   const protocol::ErrorCode error = response.error_code;
   // Older metadata versions do not support controller registration.
   if (error == protocol::ErrorCode::none || error == protocol::ErrorCode::unsupported_version) co_return Outcome{};
@@ -362,38 +365,40 @@ task<Outcome> Node::register_controller() {
 
 void Node::make_sessions() {
   const metadata::NetworkConfig& network = config_.node.network;
-  const metadata::OwnConfig& own = config_.node.own;
+  const metadata::MoldauConfig& moldau_config = config_.node.extensions;
   const runtime::MemoryPlan plan = environment_.memory_plan();
-  const size_t connections = std::min({static_cast<size_t>(own.connections_max), plan.connections,
+  const size_t connections = std::min({static_cast<size_t>(moldau_config.connections_max), plan.connections,
                                        runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections});
-  SessionLimits limits{
-      .max_frame_bytes = static_cast<uint32_t>(network.socket_request_max_bytes),
-      .max_logins = std::max<size_t>(connections / 4 / broker_.shards.size(), 16),
-      .deadlines = {.idle_ms = network.connections_max_idle_ms, .receive_timeout_ms = own.request_receive_timeout_ms}};
+  SessionLimits limits{.max_frame_bytes = static_cast<uint32_t>(network.socket_request_max_bytes),
+                       .max_logins = std::max<size_t>(connections / 4 / broker_.shards.size(), 16),
+                       .deadlines = {.idle_ms = network.connections_max_idle_ms,
+                                     .receive_timeout_ms = moldau_config.request_receive_timeout_ms}};
   if (plan.max_frame_bytes < limits.max_frame_bytes) {
     limits.max_frame_bytes = static_cast<uint32_t>(plan.max_frame_bytes);
     limits.max_frame_reason = "the maximum allowed by the memory limit (moldau.memory.limit.bytes)";
   }
-  const int64_t memory_bytes = network.queued_max_request_bytes > 0
-                                   ? network.queued_max_request_bytes
-                                   : own.request_memory_bytes.value_or(static_cast<int64_t>(plan.frames_bytes));
-  const auto memory_of_shard = static_cast<size_t>(memory_bytes) / broker_.shards.size();
+  const int64_t memory_bytes =
+      network.queued_max_request_bytes > 0
+          ? network.queued_max_request_bytes
+          : moldau_config.request_memory_bytes.value_or(static_cast<int64_t>(plan.frames_bytes));
+  const auto memory_per_shard = static_cast<size_t>(memory_bytes) / broker_.shards.size();
   // No memory can be reserved for brokers if they share a listener with clients.
   const std::string reserved = network.listeners.size() > 1 ? network.inter_broker_listener_name : std::string();
   for (const auto& shard : broker_.shards)
-    sessions_.push_back(std::make_unique<ShardSessions>(broker_, *shard, security_, limits, memory_of_shard, reserved));
+    sessions_.push_back(
+        std::make_unique<ShardSessions>(broker_, *shard, security_, limits, memory_per_shard, reserved));
 }
 
-std::string Node::obstacle() const {
+std::string Node::not_ready_reason() const {
   const std::string problem = quorum_.problem();
-  return problem.empty() ? *obstacle_.load() : fmt::format("{}: {}", *obstacle_.load(), problem);
+  return problem.empty() ? *not_ready_reason_.load() : fmt::format("{}: {}", *not_ready_reason_.load(), problem);
 }
 
 std::vector<std::string> Node::problems() const {
   std::vector<std::string> all;
-  const int64_t heard_us = replicas_.current_since_us;
+  const int64_t last_contact_us = replicas_.metadata_caught_up_us;
   const int64_t session_us = int64_t{config_.node.quorum.broker_session_timeout_ms} * 1000;
-  if (is_ready_ && replicas_.first_shard().shard.read_clock_us() - heard_us > session_us)
+  if (is_ready_ && replicas_.first_shard().shard.read_clock_us() - last_contact_us > session_us)
     all.push_back(
         "this node has no contact with an active controller: make sure that a majority of the controllers is running, "
         "and check the network");
@@ -402,7 +407,7 @@ std::vector<std::string> Node::problems() const {
     all.push_back(fmt::format("memory alarm: {} are rejected; delete unused groups, or raise the memory limit",
                               rejected_at(level)));
   for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
-  if (std::string problem = link_watch_.problem(); !problem.empty()) all.push_back(std::move(problem));
+  if (std::string problem = link_monitor_.problem(); !problem.empty()) all.push_back(std::move(problem));
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
     all.push_back(fmt::format(
         "metadata quorum voter {} is missing: start or replace it; run moldau doctor for instructions", voter));
@@ -412,43 +417,45 @@ std::vector<std::string> Node::problems() const {
   return all;
 }
 
-static void visit_next(const std::vector<runtime::Shard*>& shards, size_t next, std::function<void()> tell) {
-  if (next == shards.size()) return tell();
-  shards[next]->post([&shards, next, tell = std::move(tell)] { visit_next(shards, next + 1, tell); });
+static void visit_next(const std::vector<runtime::Shard*>& shards, size_t next, std::function<void()> callback) {
+  if (next == shards.size()) return callback();
+  shards[next]->post([&shards, next, callback = std::move(callback)] { visit_next(shards, next + 1, callback); });
 }
 
-void Node::visit_shards(std::function<void()> tell) const { visit_next(environment_.shards(), 0, std::move(tell)); }
+void Node::visit_shards(std::function<void()> callback) const {
+  visit_next(environment_.shards(), 0, std::move(callback));
+}
 
 // --- metrics ---
 
-std::vector<MetricFamily> Node::counted() const {
+std::vector<MetricFamily> Node::recorded_metrics() const {
   std::vector<MetricFamily> all;
   for (const auto& shard : replicas_.shards) merge_metrics(all, shard->metrics.collect());
   return all;
 }
 
-void Node::measure(Tell tell) {
-  replicas_.first_shard().shard.post([this, tell = std::move(tell)]() mutable {
+void Node::measure(MeasureCallback callback) {
+  replicas_.first_shard().shard.post([this, callback = std::move(callback)]() mutable {
     if (is_ready_)
-      background_.spawn(measure_and_tell(std::move(tell)));
+      background_.spawn(collect_measurements(std::move(callback)));
     else
-      tell(std::nullopt);
+      callback(std::nullopt);
   });
 }
 
-task<void> Node::measure_and_tell(Tell tell) {
-  Measured measured{.broker = co_await broker::measure_broker(broker_), .others = {}};
-  const auto add = [&all = measured.others](std::vector<MetricFamily> families) {
+task<void> Node::collect_measurements(MeasureCallback callback) {
+  Measurements measurements{.broker = co_await broker::collect_broker_stats(broker_), .others = {}};
+  const auto add = [&all = measurements.others](std::vector<MetricFamily> families) {
     all.insert(all.end(), std::make_move_iterator(families.begin()), std::make_move_iterator(families.end()));
   };
   add(broker_.telemetry.collect(replicas_.first_shard().shard.now_ms()));
   add(co_await cleaner_.describe());
   add(co_await scrubber_.describe());
   add(co_await mover_.describe());
-  add(co_await share_readers_.describe());
-  add(co_await schedules_.describe());
+  add(co_await share_readers_.collect_metrics());
+  add(co_await schedules_.collect_metrics());
   add({security_.describe()});
-  tell(std::move(measured));
+  callback(std::move(measurements));
 }
 
 // --- shutdown ---
@@ -456,27 +463,27 @@ task<void> Node::measure_and_tell(Tell tell) {
 task<void> Node::stop() {
   if (!started_) co_return;
   is_ready_ = false;
-  set_obstacle("the node is stopping");
+  set_not_ready_reason("the node is stopping");
   listeners_.stop_updates();
   co_await directory_failures_.stop();
   co_await mover_.stop();
   co_await withdrawals_.stop();
   co_await assignments_.stop();
   co_await cordoned_directories_.stop();
-  co_await link_watch_.stop();
+  co_await link_monitor_.stop();
   co_await repairer_.stop();
   co_await cleaner_.stop();
   co_await scrubber_.stop();
   if (maintenance_) co_await maintenance_->stop();
   // Followers and clients are served until other brokers have taken over the partitions.
-  co_await lifecycle_.leave();
+  co_await lifecycle_.controlled_shutdown();
   co_await isr_updates_.stop();
   co_await fetchers_.stop();
-  co_await quorum_.hand_over();
+  co_await quorum_.resign();
   co_await listeners_.join();  // after the handoff, because a certificate may be on a hung mount
   co_await security_.stop();
   broker_.ready = false;
-  serves_nodes_ = false;
+  is_controller_serving_ = false;
   listeners_.close();
   // Share group state writers must not wait for a coordinator that has already stopped.
   co_await shares_.stop();
@@ -497,9 +504,9 @@ task<void> Node::stop() {
       co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
     co_return;
   }
-  co_await replicas::close_logs(replicas_, !are_logs_in_doubt_);
-  if (!replicas_.directories->metadata_directory().files->is_offline()) co_await clock_watch_->write();
-  if (!are_logs_in_doubt_) co_await replicas_.directories->mark_clean_shutdown(replicas_.broker_epoch);
+  co_await replicas::close_logs(replicas_, !are_logs_unverified_);
+  if (!replicas_.directories->metadata_directory().files->is_offline()) co_await clock_monitor_->write();
+  if (!are_logs_unverified_) co_await replicas_.directories->mark_clean_shutdown(replicas_.broker_epoch);
 }
 
 }  // namespace moldau::server

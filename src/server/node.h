@@ -56,7 +56,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] runtime::task<void> stop();
 
   // Fails a start() that is waiting for other nodes. Call on shard 0.
-  void give_up_start() { replicas_.is_stopping = true; }
+  void abort_startup() { replicas_.is_stopping = true; }
 
   // Called at most once, on shard 0, with the message for a fatal error. If null, the node continues as best it can.
   std::function<void(const std::string&)> on_fatal;
@@ -64,7 +64,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] broker::Broker& broker() { return broker_; }
   [[nodiscard]] bool is_ready() const { return is_ready_; }
   // The reason the node is not ready, for the operator. Thread-safe.
-  [[nodiscard]] std::string obstacle() const;
+  [[nodiscard]] std::string not_ready_reason() const;
   // Non-fatal problems that an operator should fix, one message each. Thread-safe.
   [[nodiscard]] std::vector<std::string> problems() const;
   // The current state of the broker listeners. Thread-safe.
@@ -72,18 +72,18 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] size_t memory_limit_bytes() const { return environment_.memory_limit_bytes(); }
 
   // Calls `callback` once every shard has run a turn, which shows that none is hung. Thread-safe.
-  void visit_shards(std::function<void()> tell) const;
+  void visit_shards(std::function<void()> callback) const;
 
   // The metrics that are recorded as events occur. Thread-safe.
-  [[nodiscard]] std::vector<MetricFamily> counted() const;
+  [[nodiscard]] std::vector<MetricFamily> recorded_metrics() const;
   // Collects the on-demand metrics, such as sizes, offsets and lag, from the shards. Thread-safe. `callback` runs on
   // shard 0, with null if the node is not serving.
-  struct Measured {
-    broker::BrokerFacts broker;  // input for broker::broker_metrics, which may be slow
+  struct Measurements {
+    broker::BrokerStats broker;  // input for broker::broker_metrics, which may be slow
     std::vector<MetricFamily> others;
   };
-  using Tell = std::move_only_function<void(std::optional<Measured>)>;
-  void measure(Tell tell);
+  using MeasureCallback = std::move_only_function<void(std::optional<Measurements>)>;
+  void measure(MeasureCallback callback);
 
  private:
   [[nodiscard]] runtime::task<result<void, std::string>> open_directories();
@@ -93,16 +93,18 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] runtime::task<result<void, std::string>> start_broker();
   [[nodiscard]] bool has_other_brokers(const metadata::MetadataImage& image) const;
   [[nodiscard]] runtime::task<void> wait_for_features();
-  void set_obstacle(std::string text) { obstacle_.store(std::make_shared<const std::string>(std::move(text))); }
+  void set_not_ready_reason(std::string text) {
+    not_ready_reason_.store(std::make_shared<const std::string>(std::move(text)));
+  }
   [[nodiscard]] result<void, std::string> bind();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  [[nodiscard]] NodeListeners::Sessions sessions_of_listeners();
+  [[nodiscard]] NodeListeners::SessionCallbacks session_callbacks();
   [[nodiscard]] runtime::task<void> close_sessions(std::string listener_name);
   void make_sessions();
   [[nodiscard]] runtime::task<void> stop_sessions();
-  void end(const std::string& why);
-  [[nodiscard]] runtime::task<void> close_a_clients_connection();
-  [[nodiscard]] runtime::task<void> measure_and_tell(Tell tell);
+  void on_fatal_error(const std::string& reason);
+  [[nodiscard]] runtime::task<void> evict_client_connection();
+  [[nodiscard]] runtime::task<void> collect_measurements(MeasureCallback callback);
 
   runtime::Environment& environment_;
   metadata::LoadedConfig config_;
@@ -113,7 +115,7 @@ class Node final : private replicas::Subscriber {
   replicas::Lifecycle lifecycle_;
   replicas::IsrUpdates isr_updates_;
   replicas::ReplicaFetchers fetchers_;
-  replicas::LinkWatch link_watch_{replicas_, fetchers_, lifecycle_};
+  replicas::LinkMonitor link_monitor_{replicas_, fetchers_, lifecycle_};
   replicas::CordonedDirectories cordoned_directories_;
   replicas::DirectoryAssignments assignments_;
   replicas::Cleaner cleaner_;
@@ -123,7 +125,7 @@ class Node final : private replicas::Subscriber {
   replicas::UncleanShutdown unclean_shutdown_;
   replicas::ReplicaMover mover_;
   replicas::DirectoryFailures directory_failures_;
-  std::unique_ptr<replicas::ClockWatch> clock_watch_;
+  std::unique_ptr<replicas::ClockMonitor> clock_monitor_;
   std::unique_ptr<replicas::Maintenance> maintenance_;
   coordinators::RemoteVerifier remote_verifier_;
   coordinators::TransactionCoordinators transactions_;
@@ -138,11 +140,11 @@ class Node final : private replicas::Subscriber {
   std::atomic<bool> is_ready_{false};
   // Whether the controller listeners are serving. Other brokers need the controller while the local broker is still
   // loading its logs; without their heartbeats, it would fence them all.
-  std::atomic<bool> serves_nodes_{false};
-  std::atomic<std::shared_ptr<const std::string>> obstacle_;
+  std::atomic<bool> is_controller_serving_{false};
+  std::atomic<std::shared_ptr<const std::string>> not_ready_reason_;
   bool started_ = false;
-  bool logs_are_open_ = false;      // all logs are loaded and recovered; required for a clean shutdown
-  bool are_logs_in_doubt_ = false;  // not yet compared with other replicas; prevents a clean shutdown
+  bool logs_are_open_ = false;        // all logs are loaded and recovered; required for a clean shutdown
+  bool are_logs_unverified_ = false;  // not yet compared with other replicas; prevents a clean shutdown
 };
 
 }  // namespace moldau::server

@@ -42,33 +42,33 @@ class TestBroker {
   }
 
   // Sends a request frame and returns the response frame, both without the size prefix.
-  [[nodiscard]] runtime::task<Bytes> ask_frame(Bytes frame) {
+  [[nodiscard]] runtime::task<Bytes> send_frame(Bytes frame) {
     auto owner = std::make_shared<Bytes>(std::move(frame));
     const ByteView bytes = *owner;
-    broker::Reply reply = co_await broker::serve_request(broker_, broker_.shards.first(), client_, bytes, owner);
-    EXPECT_FALSE(reply.refusal) << reply.refusal->detail;
-    if (reply.frame.empty()) co_return Bytes{};
-    Bytes answer;
+    broker::Reply response = co_await broker::serve_request(broker_, broker_.shards.first(), client_, bytes, owner);
+    EXPECT_FALSE(response.rejection) << response.rejection->detail;
+    if (response.frame.empty()) co_return Bytes{};
+    Bytes response_bytes;
     size_t copied = sizeof(int32_t);
     const auto copy_until = [&](size_t end) {
-      answer.insert(answer.end(), reply.frame.begin() + static_cast<ptrdiff_t>(copied),
-                    reply.frame.begin() + static_cast<ptrdiff_t>(end));
+      response_bytes.insert(response_bytes.end(), response.frame.begin() + static_cast<ptrdiff_t>(copied),
+                            response.frame.begin() + static_cast<ptrdiff_t>(end));
       copied = end;
     };
-    for (const broker::Reply::FileRange& range : reply.ranges) {
+    for (const broker::Reply::FileRange& range : response.ranges) {
       copy_until(range.after_bytes);
-      const size_t begin = answer.size();
-      answer.resize(begin + range.size_bytes);
-      const auto read = co_await range.file->read_at(range.position, MutableByteView(answer).subspan(begin));
+      const size_t begin = response_bytes.size();
+      response_bytes.resize(begin + range.size_bytes);
+      const auto read = co_await range.file->read_at(range.position, MutableByteView(response_bytes).subspan(begin));
       EXPECT_TRUE(read && *read == range.size_bytes);
     }
-    copy_until(reply.frame.size());
-    co_return answer;
+    copy_until(response.frame.size());
+    co_return response_bytes;
   }
 
   // The response may hold views into the frame (records), which are valid until the next call.
   template <class Response, class Request>
-  [[nodiscard]] runtime::task<Response> ask(Request request, int16_t version = Request::valid_versions.max) {
+  [[nodiscard]] runtime::task<Response> send(Request request, int16_t version = Request::valid_versions.max) {
     protocol::Writer writer;
     const protocol::ApiInfo& api = protocol::api_info(Request::api_key);
     writer.int16(static_cast<int16_t>(Request::api_key));
@@ -77,8 +77,8 @@ class TestBroker {
     writer.nullable_string(std::string("test"), false, true);
     if (api.request_header_version(version) >= 2) writer.unsigned_varint(0);
     protocol::encode(writer, request, version);
-    answer_ = co_await ask_frame(writer.take());
-    protocol::Reader reader(answer_);
+    last_response_ = co_await send_frame(writer.take());
+    protocol::Reader reader(last_response_);
     reader.int32();
     if (api.response_header_version(version) >= 1) reader.unsigned_varint();
     auto decoded = protocol::decode<Response>(reader, version);
@@ -92,31 +92,32 @@ class TestBroker {
  private:
   broker::Broker& broker_;
   broker::ClientConnection client_;
-  Bytes answer_;  // the last response frame
+  Bytes last_response_;  // the last response frame
 };
 
 // A test body that runs between node startup and shutdown.
-using Story = std::function<runtime::task<void>(TestBroker&)>;
+using Scenario = std::function<runtime::task<void>(TestBroker&)>;
 
-inline runtime::task<void> tell(runtime::Environment& environment, const Story& story, metadata::LoadedConfig config,
-                                bool& done) {
+inline runtime::task<void> run_scenario(runtime::Environment& environment, const Scenario& scenario,
+                                        metadata::LoadedConfig config, bool& done) {
   auto node = std::make_unique<Node>(environment, std::move(config));
   const auto started = co_await node->start();
   EXPECT_TRUE(started.has_value()) << (started ? "" : started.error());
   if (started) {
     TestBroker broker(node->broker());
-    co_await story(broker);
+    co_await scenario(broker);
   }
   co_await node->stop();
   done = true;
 }
 
-inline void with_broker(const Story& story, int shards = 2, const std::vector<std::string>& overrides = {}) {
+inline void with_broker(const Scenario& scenario, int shards = 2, const std::vector<std::string>& overrides = {}) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& server = world.add_node("10.0.0.1", shards);
   bool done = false;
-  world.boot(server,
-             [&](runtime::Environment& environment) { return tell(environment, story, test_config(overrides), done); });
+  world.boot(server, [&](runtime::Environment& environment) {
+    return run_scenario(environment, scenario, test_config(overrides), done);
+  });
   EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 

@@ -30,27 +30,27 @@ struct ListenerStatus {
 
 class NodeListeners {
  public:
-  using Done = result<void, std::string>;  // the error includes advice for the operator
+  using Status = result<void, std::string>;  // the error includes advice for the operator
 
-  struct Sessions {
-    Acceptor::Serve of_broker;
-    Acceptor::Serve of_controller;
+  struct SessionCallbacks {
+    Acceptor::ConnectionHandler serve_broker;
+    Acceptor::ConnectionHandler serve_controller;
     std::function<runtime::task<void>(std::string listener_name)> close;  // closes all of a listener's sessions
     std::function<void()> close_one;                                      // see Acceptor::on_excess
   };
 
   // `config` and `security` must outlive this.
   NodeListeners(runtime::Environment& environment, const metadata::LoadedConfig& config, NodeSecurity& security,
-                MetricRegistry& metrics, Sessions sessions);
+                MetricRegistry& metrics, SessionCallbacks sessions);
 
   // Binds the statically configured listeners. Their security must already be loaded.
-  [[nodiscard]] Done open();
+  [[nodiscard]] Status open();
   // Validates a proposed effective configuration.
-  [[nodiscard]] runtime::task<Done> check(metadata::EffectiveConfig effective) const;
+  [[nodiscard]] runtime::task<Status> check(metadata::EffectiveConfig effective) const;
   // Applies the connection limits immediately. Returns once the listeners are updated, which may require file I/O.
   [[nodiscard]] runtime::task<void> update(metadata::EffectiveConfig effective, quotas::ClientQuotas quotas);
   // Waits for the updates that have already started.
-  [[nodiscard]] runtime::task<void> settle();
+  [[nodiscard]] runtime::task<void> wait_for_updates();
   // Prevents further updates. join() waits for any update in progress.
   void stop_updates() { is_stopping_ = true; }
   [[nodiscard]] runtime::task<void> join();
@@ -61,8 +61,8 @@ class NodeListeners {
 
  private:
   [[nodiscard]] runtime::task<void> reconcile();
-  [[nodiscard]] runtime::task<void> remove_all_but(const std::vector<metadata::ListenerEndpoint>& wanted);
-  [[nodiscard]] runtime::task<Done> listen(const metadata::ListenerEndpoint& listener);
+  [[nodiscard]] runtime::task<void> remove_all_but(const std::vector<metadata::ListenerEndpoint>& desired);
+  [[nodiscard]] runtime::task<Status> listen(const metadata::ListenerEndpoint& listener);
   void set_limits();
   void publish(std::vector<std::string> problems);
   void watch();
@@ -73,17 +73,17 @@ class NodeListeners {
   NodeSecurity& security_;
   std::function<runtime::task<void>(std::string)> close_sessions_;
   Gauge& problem_count_;
-  Acceptor of_broker_;
-  Acceptor of_controller_;
+  Acceptor broker_acceptor_;
+  Acceptor controller_acceptor_;
   metadata::EffectiveConfig effective_;  // the latest configuration
   quotas::ClientQuotas quotas_;
   metadata::ConfiguredListeners configured_;  // as of the last update; some may not be open
   std::atomic<std::shared_ptr<const ListenerStatus>> status_{std::make_shared<const ListenerStatus>()};
-  runtime::Mutex updating_;
+  runtime::Mutex update_mutex_;
   runtime::PeriodicWork watch_;
   bool is_watching_ = false;
   bool is_stopping_ = false;
-  int64_t warned_of_expiry_ms_ = 0;
+  int64_t last_expiry_warning_ms_ = 0;
 };
 
 }  // namespace moldau::server

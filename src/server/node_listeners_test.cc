@@ -102,26 +102,28 @@ class ListenerClient {
   std::vector<Connection> connections_;
 };
 
-using ListenerStory = std::function<task<void>(ListenerClient&)>;
+using ListenerScenario = std::function<task<void>(ListenerClient&)>;
 
-task<void> tell_listener_story(runtime::Environment& environment, const ListenerStory& story) {
+task<void> run_listener_scenario(runtime::Environment& environment, const ListenerScenario& scenario) {
   ListenerClient client(environment);
-  co_await story(client);
+  co_await scenario(client);
   co_await client.close();
 }
 
-void run_listener_client(TestCluster& cluster, const ListenerStory& story) {
-  cluster.run_client([&](client::Cluster& connected) { return tell_listener_story(connected.environment(), story); });
+void run_listener_client(TestCluster& cluster, const ListenerScenario& scenario) {
+  cluster.run_client(
+      [&](client::Cluster& connected) { return run_listener_scenario(connected.environment(), scenario); });
 }
 
 // Runs the scenario on the machine of a combined-mode node.
-void run_beside_node(const ListenerStory& story) {
-  with_broker([&](TestBroker& broker) { return tell_listener_story(broker.broker().replicas.environment, story); });
+void run_on_node_host(const ListenerScenario& scenario) {
+  with_broker(
+      [&](TestBroker& broker) { return run_listener_scenario(broker.broker().replicas.environment, scenario); });
 }
 const std::string combined_listeners = inner_listener + ",CONTROLLER://10.0.0.1:9093";
 
 void restart_broker(TestCluster& cluster) {
-  cluster.ask_to_stop(1);
+  cluster.request_stop(1);
   ASSERT_TRUE(cluster.world.run_until([&] { return !cluster.machine(1).is_running(); }, 120'000'000));
   cluster.start(1);
   ASSERT_TRUE(cluster.run_until_ready());
@@ -155,7 +157,7 @@ TEST(NodeListeners, listener_can_be_added_rebound_and_removed_and_survives_resta
 }
 
 TEST(NodeListeners, invalid_change_is_rejected) {
-  run_beside_node([](ListenerClient& client) -> task<void> {
+  run_on_node_host([](ListenerClient& client) -> task<void> {
     EXPECT_EQ(co_await client.alter(with_outer(9094, "PLAINTEXT", combined_listeners)), "");
     SettingChanges with_fixed_setting = with_outer(9095, "PLAINTEXT", combined_listeners);
     with_fixed_setting.emplace_back("listener.name.outer.ssl.client.auth", "required");
@@ -182,7 +184,7 @@ TEST(NodeListeners, invalid_change_is_rejected) {
 }
 
 TEST(NodeListeners, client_credential_changes_apply_to_new_connections) {
-  run_beside_node([](ListenerClient& client) -> task<void> {
+  run_on_node_host([](ListenerClient& client) -> task<void> {
     const std::string users = "listener.name.outer.plain.sasl.jaas.config";
     SettingChanges changes = with_outer(9094, "SASL_PLAINTEXT", combined_listeners);
     changes.emplace_back("listener.name.outer.sasl.enabled.mechanisms", "PLAIN");
@@ -206,10 +208,10 @@ TEST(NodeListeners, inter_node_credentials_cannot_change) {
       "sasl.mechanism.inter.broker.protocol=PLAIN", users + "=" + plain_jaas("username=a password=a user_a=a")};
   with_broker(
       [&](TestBroker& broker) -> task<void> {
-        metadata::ConfigMap config = broker.broker().replicas.given_config;
-        EXPECT_TRUE(co_await broker.broker().check_config(config));
+        metadata::ConfigMap config = broker.broker().replicas.static_config;
+        EXPECT_TRUE(co_await broker.broker().validate_config(config));
         config[users] = plain_jaas("username=a password=b user_a=b");
-        const auto checked = co_await broker.broker().check_config(config);
+        const auto checked = co_await broker.broker().validate_config(config);
         EXPECT_THAT(checked ? "accepted" : checked.error(), HasSubstr(users + " cannot change at run time"));
       },
       2, overrides);
@@ -247,10 +249,10 @@ TEST(NodeListeners, invalid_dynamic_configs_are_reported_and_leave_no_listener_u
 }
 
 TEST(NodeListeners, port_in_use_is_retried_until_free) {
-  run_beside_node([](ListenerClient& client) -> task<void> {
-    const auto refuse = [](std::unique_ptr<runtime::Connection> connection) { connection->close(); };
+  run_on_node_host([](ListenerClient& client) -> task<void> {
+    const auto reject = [](std::unique_ptr<runtime::Connection> connection) { connection->close(); };
     EXPECT_EQ(co_await client.alter(with_outer(9094, "PLAINTEXT", combined_listeners)), "");
-    auto other = *client.environment().network().listen({"10.0.0.1", 9095}, refuse);
+    auto other = *client.environment().network().listen({"10.0.0.1", 9095}, reject);
     EXPECT_EQ(co_await client.alter(with_outer(9095, "PLAINTEXT", combined_listeners)), "");
     EXPECT_TRUE(co_await client.is_served(9094)) << "the listener keeps its previous address";
     other.reset();
@@ -265,7 +267,7 @@ TEST(NodeListeners, port_in_use_is_retried_until_free) {
 TEST(NodeListeners, added_listener_reloads_certificate_file) {
   const auto first = tls::make_certificate({.name = {{"CN", "first"}}, .alternative_names = "IP:10.0.0.1"});
   const auto second = tls::make_certificate({.name = {{"CN", "second"}}, .alternative_names = "IP:10.0.0.1"});
-  run_beside_node([&](ListenerClient& client) -> task<void> {
+  run_on_node_host([&](ListenerClient& client) -> task<void> {
     for (const tls::TestCertificate* certificate : {&first, &second}) {
       const Bytes store = to_bytes(certificate->key_pem() + certificate->certificate_pem());
       EXPECT_TRUE(co_await runtime::write_file_atomically(client.environment().files(), "/node.pem", store));
@@ -274,7 +276,7 @@ TEST(NodeListeners, added_listener_reloads_certificate_file) {
       if (certificate == &first) EXPECT_EQ(co_await client.alter(changes), "");
       co_await runtime::sleep_ms(11'000);
       client::Security security{.tls = std::make_shared<tls::Context>(tls::Side::client)};
-      const tls::Settings::Given trust{{"ssl.truststore.certificates", certificate->certificate_pem()}};
+      const tls::Settings::Map trust{{"ssl.truststore.certificates", certificate->certificate_pem()}};
       EXPECT_TRUE(co_await security.tls->load(client.environment(), tls::Settings(trust)));
       EXPECT_TRUE(co_await client.is_served(9094, security));
     }

@@ -18,9 +18,8 @@ using runtime::task;
 using security::Principal;
 
 // The principal from the node's certificate, if the listener requests client certificates.
-static task<std::optional<Principal>> principal_by_tls(runtime::Environment& environment,
-                                                       const metadata::ConfigMap& config,
-                                                       std::string_view listener_name) {
+static task<std::optional<Principal>> tls_principal(runtime::Environment& environment,
+                                                    const metadata::ConfigMap& config, std::string_view listener_name) {
   const tls::Settings settings(config, fmt::format("listener.name.{}.", lower_case(listener_name)));
   const std::string* client_auth = settings.find("ssl.client.auth");
   if (client_auth == nullptr || *client_auth == "none") co_return Principal{};
@@ -34,9 +33,9 @@ static task<std::optional<Principal>> principal_by_tls(runtime::Environment& env
   co_return Principal{.name = *std::move(name)};
 }
 
-static std::optional<Principal> principal_by_sasl(const metadata::ConfigMap& config, std::string_view listener_name,
-                                                  std::string_view mechanism_key) {
-  const std::string mechanism = metadata::node_text(config, mechanism_key);
+static std::optional<Principal> sasl_principal(const metadata::ConfigMap& config, std::string_view listener_name,
+                                               std::string_view mechanism_key) {
+  const std::string mechanism = metadata::node_string(config, mechanism_key);
   if (mechanism != "PLAIN" && !sasl::find_scram_mechanism(mechanism)) return std::nullopt;
   const auto login = security::read_login(config, listener_name, mechanism, "");
   const auto user = login ? login->option("username") : std::nullopt;
@@ -45,23 +44,23 @@ static std::optional<Principal> principal_by_sasl(const metadata::ConfigMap& con
 
 task<std::vector<Principal>> node_principals(runtime::Environment& environment, const metadata::NetworkConfig& network,
                                              const metadata::ConfigMap& config) {
-  struct Way {
+  struct Route {
     std::string_view listener_name;
     metadata::SecurityProtocol protocol;
     std::string_view mechanism_key;
   };
-  std::vector<Way> ways{
+  std::vector<Route> routes{
       {network.controller_listener_name, network.controller_protocol, "sasl.mechanism.controller.protocol"}};
   for (const metadata::ListenerEndpoint& listener : network.listeners)
     if (listener.name == network.inter_broker_listener_name)
-      ways.push_back({listener.name, listener.protocol, "sasl.mechanism.inter.broker.protocol"});
+      routes.push_back({listener.name, listener.protocol, "sasl.mechanism.inter.broker.protocol"});
   std::vector<Principal> all;
-  for (const Way& way : ways) {
+  for (const Route& route : routes) {
     std::optional<Principal> principal = Principal{};
-    if (uses_sasl(way.protocol))
-      principal = principal_by_sasl(config, way.listener_name, way.mechanism_key);
-    else if (uses_tls(way.protocol))
-      principal = co_await principal_by_tls(environment, config, way.listener_name);
+    if (uses_sasl(route.protocol))
+      principal = sasl_principal(config, route.listener_name, route.mechanism_key);
+    else if (uses_tls(route.protocol))
+      principal = co_await tls_principal(environment, config, route.listener_name);
     if (principal && std::ranges::find(all, *principal) == all.end()) all.push_back(*std::move(principal));
   }
   co_return all;

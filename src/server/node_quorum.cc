@@ -16,13 +16,13 @@
 namespace moldau::server {
 
 using runtime::task;
-using Done = result<void, std::string>;
+using Status = result<void, std::string>;
 
 static constexpr int64_t maintenance_interval_ms = 30'000;
 static constexpr int64_t broker_watch_interval_ms = 200;
 static constexpr int64_t find_retry_ms = 500;
 static constexpr int64_t agree_retry_ms = 50;
-static constexpr int64_t slow_write_shown_ms = 60'000;
+static constexpr int64_t slow_write_report_ms = 60'000;
 static constexpr int64_t find_warning_ms = 10'000;
 static constexpr int64_t wait_step_us = 200'000;
 static constexpr int8_t controllers_endpoint = 2;  // EndpointType in DescribeCluster (KIP-919)
@@ -38,7 +38,7 @@ static std::vector<raft::Server> controllers_of(const metadata::NodeConfig& conf
   return servers;
 }
 
-static std::string names_of(const std::vector<raft::Server>& servers) {
+static std::string format_addresses(const std::vector<raft::Server>& servers) {
   std::string names;
   for (const raft::Server& server : servers)
     names += fmt::format("{}{}:{}", names.empty() ? "" : ", ", server.host, server.port);
@@ -54,37 +54,37 @@ int64_t NodeQuorum::registration_deadline_us() const {
 
 namespace {
 
-struct Found {
+struct ClusterProbe {
   std::string cluster_id;
   std::string problem;
-  bool may_pass = true;
+  bool is_retriable = true;
 };
 
-task<Found> ask_for_cluster(runtime::Environment& environment, const raft::Server& server, int64_t timeout_ms,
-                            client::SecurityPtr security) {
+task<ClusterProbe> probe_cluster_id(runtime::Environment& environment, const raft::Server& server, int64_t timeout_ms,
+                                    client::SecurityPtr security) {
   runtime::Scope reader;
   const auto connection = co_await client::BrokerConnection::open(
       environment, reader, {server.host, server.port},
       {.connect_timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms, .security = std::move(security)});
-  Found found;
+  ClusterProbe found;
   if (connection) {
     protocol::DescribeClusterRequest request;
     request.endpoint_type = controllers_endpoint;
-    const auto reply = co_await (*connection)->call<protocol::DescribeClusterResponse>(std::move(request));
+    const auto response = co_await (*connection)->call<protocol::DescribeClusterResponse>(std::move(request));
     (*connection)->close();
-    if (!reply) {
-      found.problem = reply.error().message;
-    } else if (reply->message.error_code == protocol::ErrorCode::mismatched_endpoint_type) {
+    if (!response) {
+      found.problem = response.error().message;
+    } else if (response->message.error_code == protocol::ErrorCode::mismatched_endpoint_type) {
       found.problem = fmt::format("{}:{} is a broker listener, not a controller listener", server.host, server.port);
-      found.may_pass = false;
-    } else if (reply->message.error_code != protocol::ErrorCode::none && reply->message.cluster_id.empty()) {
-      found.problem = std::string(protocol::error_message(reply->message.error_code));
-    } else if (reply->message.cluster_id.empty() && server.id >= 0 && reply->message.controller_id != server.id &&
+      found.is_retriable = false;
+    } else if (response->message.error_code != protocol::ErrorCode::none && response->message.cluster_id.empty()) {
+      found.problem = std::string(protocol::error_message(response->message.error_code));
+    } else if (response->message.cluster_id.empty() && server.id >= 0 && response->message.controller_id != server.id &&
                !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
       // An unformatted node reports its own ID. With stale addresses, this node may even have reached itself.
-      found.problem = fmt::format("{}:{} is node {}", server.host, server.port, reply->message.controller_id);
+      found.problem = fmt::format("{}:{} is node {}", server.host, server.port, response->message.controller_id);
     } else {
-      found.cluster_id = reply->message.cluster_id;
+      found.cluster_id = response->message.cluster_id;
     }
   } else {
     found.problem = connection.error().message;
@@ -103,22 +103,22 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
   while (true) {
     std::string problem;
     for (const raft::Server& server : servers) {
-      const Found found =
-          co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
+      const ClusterProbe found =
+          co_await probe_cluster_id(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
       if (!found.cluster_id.empty()) co_return found.cluster_id;
       problem = found.problem;
-      if (!found.may_pass) co_return fail("controller.quorum.bootstrap.servers: " + problem);
+      if (!found.is_retriable) co_return fail("controller.quorum.bootstrap.servers: " + problem);
     }
     if (shard.now_us() >= deadline_us || replicas_.is_stopping)
       co_return fail(
           fmt::format("no controller is responding at {}: {}. Check that the controllers are running, and that "
                       "controller.quorum.bootstrap.servers has their addresses{}",
-                      names_of(servers), problem,
+                      format_addresses(servers), problem,
                       config_.node.is_controller ? ". To create a new cluster with several controllers, list them in "
                                                    "controller.quorum.voters=ID@HOST:PORT,... instead"
                                                  : ""));
     if (shard.now_us() >= next_warning_us) {
-      log_warning("still waiting for a controller at {}: {}", names_of(servers), problem);
+      log_warning("still waiting for a controller at {}: {}", format_addresses(servers), problem);
       next_warning_us += find_warning_ms * 1000;
     }
     co_await runtime::sleep_ms(find_retry_ms);
@@ -131,17 +131,18 @@ task<result<std::string, std::string>> NodeQuorum::agree_on_cluster_id() {
   const bool is_first =
       std::ranges::all_of(others, [this](const auto& other) { return other.id > config_.node.node_id.value(); });
   while (!replicas_.is_stopping) {
-    std::vector<raft::Server> silent;
+    std::vector<raft::Server> unresponsive;
     for (const raft::Server& server : others) {
-      const Found found =
-          co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
+      const ClusterProbe found =
+          co_await probe_cluster_id(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
       if (!found.cluster_id.empty()) co_return found.cluster_id;
-      if (!found.problem.empty()) silent.push_back(server);
+      if (!found.problem.empty()) unresponsive.push_back(server);
     }
-    if (silent.empty() && is_first) co_return std::string();
-    set_problem(silent.empty() ? ""
-                               : fmt::format("the first startup of a cluster needs all voters, and {} did not respond",
-                                             names_of(silent)));
+    if (unresponsive.empty() && is_first) co_return std::string();
+    set_problem(unresponsive.empty()
+                    ? ""
+                    : fmt::format("the first startup of a cluster needs all voters, and {} did not respond",
+                                  format_addresses(unresponsive)));
     co_await runtime::sleep_ms(agree_retry_ms);
   }
   co_return fail(std::string("startup was interrupted by a shutdown request"));
@@ -170,18 +171,19 @@ static quorum::MetadataRetention retention_of(const metadata::QuorumConfig& conf
   return {.bytes = config.metadata_max_retention_bytes, .ms = config.metadata_max_retention_ms};
 }
 
-quorum::Feed::Steps NodeQuorum::steps() const {
+quorum::MetadataPublisher::Steps NodeQuorum::steps() const {
   using Published = std::shared_ptr<const metadata::PublishedMetadata>;
-  return {.show = [this](Published published) { return replicas::show_metadata(replicas_, std::move(published)); },
+  return {.make_visible =
+              [this](Published published) { return replicas::expose_metadata(replicas_, std::move(published)); },
           .apply = [this](Published published) { return replicas::apply_metadata(replicas_, std::move(published)); }};
 }
 
-task<Done> NodeQuorum::read(std::string cluster_id) {
+task<Status> NodeQuorum::read(std::string cluster_id) {
   return runtime::call_on(environment_.quorum_shard(),
-                          [this, id = std::move(cluster_id)] { return read_here(std::move(id)); });
+                          [this, id = std::move(cluster_id)] { return read_on_shard(std::move(id)); });
 }
 
-task<Done> NodeQuorum::read_here(std::string cluster_id) {
+task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
   quorum::MetadataStateOptions options;
   options.log = log_options();
   options.retention = retention_of(config_.node.quorum);
@@ -193,59 +195,59 @@ task<Done> NodeQuorum::read_here(std::string cluster_id) {
   options.has_partitions = !replicas_.directories->any_partition_found().empty();
   auto opened = co_await quorum::MetadataState::open(options);
   if (!opened && options.has_peers) {
-    MOLDAU_CO_CHECK(co_await set_damaged_log_aside(cluster_id, opened.error()));
+    MOLDAU_CO_CHECK(co_await move_corrupt_log_aside(cluster_id, opened.error()));
     opened = co_await quorum::MetadataState::open(options, true);
   }
   MOLDAU_CO_TRY(state_, std::move(opened));
   set_problem("");
-  state_->log().on_damage = [this](const std::string& what) {
+  state_->log().on_corruption = [this](const std::string& detail) {
     if (quorum_ == nullptr || quorum_->is_only_voter()) return;
-    replicas_.first_shard().shard.post([this, what] {
-      end_node_(fmt::format(
-          "the metadata log is corrupt: {}. Restart the node to replicate the log from the other controllers", what));
+    replicas_.first_shard().shard.post([this, detail] {
+      on_fatal_(fmt::format(
+          "the metadata log is corrupt: {}. Restart the node to replicate the log from the other controllers", detail));
     });
   };
   if (config_.node.is_controller) MOLDAU_CO_CHECK(co_await open_controller(cluster_id));
-  if (quorum_ == nullptr || !quorum_->is_only_voter() || config_.node.may_have_company()) open_replica(cluster_id);
-  co_return Done{};
+  if (quorum_ == nullptr || !quorum_->is_only_voter() || config_.node.may_have_peers()) open_replica(cluster_id);
+  co_return Status{};
 }
 
 // Only the leader responds to a fetch without an error.
-task<bool> NodeQuorum::have_others_a_leader(std::string cluster_id) {
+task<bool> NodeQuorum::peers_have_leader(std::string cluster_id) {
   const std::vector<raft::Server> servers = controllers_of(config_.node);
   const int64_t timeout_ms = config_.node.quorum.fetch_timeout_ms;
   raft::Observer observer(
       {.node_id = -1, .directory_id = {}, .cluster_id = std::move(cluster_id), .bootstrap = servers, .max_wait_ms = 0},
       LeaderEpoch(0));
-  quorum::ControllerConnection line(
+  quorum::ControllerConnection channel(
       environment_, {.connect_timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms, .security = to_controllers_});
   bool has_leader = false;
   for (size_t tries = 0; tries < 2 * servers.size() && !has_leader; ++tries) {
     std::optional<raft::Observer::Step> step;
-    if (const auto connection = co_await line.to(observer.server()))
-      if (const auto reply = co_await (*connection)->call<protocol::FetchResponse>(observer.fetch({})))
-        step = observer.on_fetched(reply->message);
+    if (const auto connection = co_await channel.connect_to(observer.server()))
+      if (const auto response = co_await (*connection)->call<protocol::FetchResponse>(observer.fetch({})))
+        step = observer.on_fetch_response(response->message);
     if (!step || std::holds_alternative<raft::Observer::WrongCluster>(*step))
-      observer.on_silence();
+      observer.on_request_failed();
     else
       has_leader = !std::holds_alternative<raft::Observer::Retry>(*step);
   }
-  line.close();
-  co_await line.join();
+  channel.close();
+  co_await channel.join();
   co_return has_leader;
 }
 
 // Waits for a leader among the other controllers first; without one, the local log may be the best remaining copy.
-task<Done> NodeQuorum::set_damaged_log_aside(std::string cluster_id, std::string damage) {
-  const std::string waiting = fmt::format(
+task<Status> NodeQuorum::move_corrupt_log_aside(std::string cluster_id, std::string corruption) {
+  const std::string message = fmt::format(
       "this node's metadata log is corrupt. It will be replicated again once the other controllers have a leader: "
       "start them. Only if they are permanently lost: {}",
-      damage);
-  log_error("{}", waiting);
-  set_problem(waiting);
+      corruption);
+  log_error("{}", message);
+  set_problem(message);
   const int64_t deadline_us = registration_deadline_us();
-  while (!co_await have_others_a_leader(cluster_id)) {
-    if (replicas_.is_stopping || runtime::Shard::current().now_us() >= deadline_us) co_return fail(waiting);
+  while (!co_await peers_have_leader(cluster_id)) {
+    if (replicas_.is_stopping || runtime::Shard::current().now_us() >= deadline_us) co_return fail(message);
     co_await runtime::sleep_ms(find_retry_ms);
   }
   const replicas::LogDir& directory = replicas_.directories->metadata_directory();
@@ -256,18 +258,19 @@ task<Done> NodeQuorum::set_damaged_log_aside(std::string cluster_id, std::string
   if (!renamed && renamed.error().error_number != ENOENT) co_return fail(renamed.error().message());
   if (renamed)
     log_warning("renamed the corrupt metadata log to {}, which can be deleted; fetching the log from offset 0", stray);
-  co_return Done{};
+  co_return Status{};
 }
 
-void NodeQuorum::look_for_problem() {
+void NodeQuorum::update_problem() {
   const quorum::MetadataLog::WriteTimes times = state_->log().write_times();
-  const int64_t write_ms = std::max(times.pending_ms, times.since_last_ms < slow_write_shown_ms ? times.last_ms : 0);
+  const int64_t write_ms = std::max(times.pending_ms, times.since_last_ms < slow_write_report_ms ? times.last_ms : 0);
   std::string problem;
   if (write_ms > config_.node.quorum.fetch_timeout_ms)
     problem = fmt::format("a write to the metadata log in {} took {} s: check that disk", log_options().directory,
                           write_ms / 1000);
-  else if (replica_ != nullptr && !replica_->problem().empty() && (controller_ == nullptr || !controller_->is_active()))
-    problem = "this node cannot fetch the cluster's metadata: " + replica_->problem();
+  else if (replica_ != nullptr && !replica_->last_error().empty() &&
+           (controller_ == nullptr || !controller_->is_active()))
+    problem = "this node cannot fetch the cluster's metadata: " + replica_->last_error();
   // Report only persistent problems, since elections cause transient ones.
   const int64_t now_ms = runtime::Shard::current().now_ms();
   if (problem.empty() || !problem_since_ms_) problem_since_ms_ = problem.empty() ? std::nullopt : std::optional(now_ms);
@@ -275,7 +278,7 @@ void NodeQuorum::look_for_problem() {
   if (problem != *problem_.load()) set_problem(std::move(problem));
 }
 
-task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
+task<Status> NodeQuorum::open_controller(const std::string& cluster_id) {
   const replicas::LogDir& directory = replicas_.directories->metadata_directory();
   const metadata::QuorumConfig& config = config_.node.quorum;
   raft::QuorumOptions options = quorum_options(environment_, config_.node, directory.id);
@@ -283,16 +286,16 @@ task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
   MOLDAU_CO_TRY(raft::Quorum opened,
                 raft::Quorum::open(std::move(options), state_->history(), state_->saved_quorum_state()));
   quorum_ = std::make_unique<raft::Quorum>(std::move(opened));
-  metadata::MetadataRecords bootstrap = state_->first_records();
+  metadata::MetadataRecords bootstrap = state_->bootstrap_records();
   if (bootstrap.empty()) {
     MOLDAU_CO_TRY(bootstrap, co_await read_bootstrap_records(environment_.files(), directory.path()));
   }
   if (quorum_->is_only_voter()) {
     // With a sole voter, the whole local log is committed.
     MOLDAU_CO_CHECK(state_->commit(state_->history().end()));
-    MOLDAU_CO_CHECK(check_only_log());
-    const metadata::FeatureLevels& of_log = state_->image()->features;
-    const metadata::FeatureLevels finalized = of_log.empty() ? metadata::finalized_by(bootstrap) : of_log;
+    MOLDAU_CO_CHECK(check_sole_voter_log());
+    const metadata::FeatureLevels& log_features = state_->image()->features;
+    const metadata::FeatureLevels finalized = log_features.empty() ? metadata::finalized_by(bootstrap) : log_features;
     if (const auto unsupported = metadata::unsupported_features(finalized)) co_return fail(*unsupported);
   }
   controller_ = std::make_unique<quorum::ActiveController>(
@@ -306,16 +309,16 @@ task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
           .request_timeout_ms = config.request_timeout_ms,
           .retry_backoff_ms = std::max(config.retry_backoff_ms, 1),
           .security = to_controllers_,
-          .joins = config.auto_join_enable,
+          .auto_join = config.auto_join_enable,
           .servers = controllers_of(config_.node),
-          .on_current = [this](int64_t heard_ms) { replicas_.current_since_us = heard_ms * 1000; }});
+          .on_up_to_date = [this](int64_t contact_ms) { replicas_.metadata_caught_up_us = contact_ms * 1000; }});
   channel_.connect(*controller_, *voter_);
-  co_return Done{};
+  co_return Status{};
 }
 
 // A metadata log starts with feature records, so a log without them is empty. Starting a new log would turn every
 // existing partition into a stray.
-Done NodeQuorum::check_only_log() const {
+Status NodeQuorum::check_sole_voter_log() const {
   const std::string partition = replicas_.directories->any_partition_found();
   if (!state_->image()->features.empty() || partition.empty()) return {};
   return fail(
@@ -341,9 +344,9 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
   options.security = to_controllers_;
   options.fetch_timeout_ms = config.fetch_timeout_ms;
   options.retry_backoff_ms = std::max(config.retry_backoff_ms, 1);
-  options.on_current = [this](int64_t asked_us) { replicas_.current_since_us = asked_us; };
-  options.fail = [this](const std::string& why) {
-    replicas_.first_shard().shard.post([this, why] { end_node_(why); });
+  options.on_up_to_date = [this](int64_t request_time_us) { replicas_.metadata_caught_up_us = request_time_us; };
+  options.on_fatal_error = [this](const std::string& reason) {
+    replicas_.first_shard().shard.post([this, reason] { on_fatal_(reason); });
   };
   options.watch = voter_.get();
   replica_ = std::make_unique<quorum::MetadataReplica>(environment_, *state_, std::move(options));
@@ -367,25 +370,25 @@ task<bool> NodeQuorum::wait_in_steps(std::function<task<bool>(int64_t)> wait, in
   co_return false;
 }
 
-task<Done> NodeQuorum::begin() {
-  return runtime::call_on(environment_.quorum_shard(), [this] { return begin_here(); });
+task<Status> NodeQuorum::start() {
+  return runtime::call_on(environment_.quorum_shard(), [this] { return start_on_shard(); });
 }
 
-task<Done> NodeQuorum::begin_here() {
-  MOLDAU_CO_CHECK(co_await state_->begin());
+task<Status> NodeQuorum::start_on_shard() {
+  MOLDAU_CO_CHECK(co_await state_->open_for_writing());
   if (voter_ != nullptr) {
-    MOLDAU_CO_CHECK(co_await take_over_if_asked());
-    MOLDAU_CO_CHECK(co_await voter_->begin());
+    MOLDAU_CO_CHECK(co_await take_over_if_requested());
+    MOLDAU_CO_CHECK(co_await voter_->start());
   }
   if (replica_ != nullptr) {
-    replica_->follow();
+    replica_->start();
     MOLDAU_CO_CHECK(co_await catch_up());
   }
   work_ = std::make_unique<runtime::PeriodicWork>();
   work_->every(maintenance_interval_ms, [this] { return state_->maintain(); });
-  look_for_problem();
+  update_problem();
   work_->every(find_retry_ms, [this] {
-    look_for_problem();
+    update_problem();
     return runtime::ready();
   });
   // Also connect immediately: this node may be elected after a broker crashes, and can detect the crash only if it had
@@ -396,12 +399,12 @@ task<Done> NodeQuorum::begin_here() {
       controller_->watch_brokers_of(*state_->image());
       return runtime::ready();
     });
-  co_return Done{};
+  co_return Status{};
 }
 
 // Acts on the marker file left by `moldau storage take-over`.
-task<Done> NodeQuorum::take_over_if_asked() {
-  if (!co_await state_->log().has_mark(raft::sole_voter_file_name)) co_return Done{};
+task<Status> NodeQuorum::take_over_if_requested() {
+  if (!co_await state_->log().has_marker(raft::sole_voter_file_name)) co_return Status{};
   if (quorum_->kraft_version() == 0)
     co_return fail(
         fmt::format("this node was asked to take over the metadata quorum, but the voter set is fixed by "
@@ -413,14 +416,14 @@ task<Done> NodeQuorum::take_over_if_asked() {
         raft::with_voters({}, quorum_->voters(), quorum_->node_id(), listeners.empty() ? "" : listeners.front());
     std::vector<raft::Server> alive;
     for (const raft::Server& server : others)
-      if (!(co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_))
+      if (!(co_await probe_cluster_id(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_))
                .cluster_id.empty())
         alive.push_back(server);
     if (2 * (alive.size() + 1) > quorum_->voters().size())
       co_return fail(
           fmt::format("this node was asked to take over the metadata quorum, but a majority of the voters is running: "
                       "{} responded. To keep them, run moldau storage take-over --cancel; otherwise stop them first",
-                      names_of(alive)));
+                      format_addresses(alive)));
     const Offset end = state_->history().end();
     const Bytes voters = quorum_->take_over(runtime::Shard::current().now_ms(), environment_.wall_clock_ms());
     const auto appended = co_await state_->append(voters, quorum_->epoch(), true);
@@ -430,47 +433,47 @@ task<Done> NodeQuorum::take_over_if_asked() {
         "offset {} are lost",
         end);
   }
-  co_return co_await state_->log().remove_mark(raft::sole_voter_file_name);
+  co_return co_await state_->log().remove_marker(raft::sole_voter_file_name);
 }
 
-task<Done> NodeQuorum::catch_up() {
+task<Status> NodeQuorum::catch_up() {
   // The other controllers may start much later.
   const int64_t deadline_us = config_.node.is_controller ? INT64_MAX : registration_deadline_us();
   const bool is_caught_up = co_await wait_in_steps(
       [this](int64_t until_us) -> task<bool> {
-        look_for_problem();
+        update_problem();
         if (controller_ != nullptr && controller_->is_active()) co_return true;
-        co_return co_await replica_->caught_up(until_us);
+        co_return co_await replica_->wait_until_caught_up(until_us);
       },
       deadline_us);
-  if (is_caught_up) co_return Done{};
+  if (is_caught_up) co_return Status{};
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
   co_return fail(fmt::format("cannot fetch the cluster metadata: no active controller found at {}",
-                             names_of(controllers_of(config_.node))));
+                             format_addresses(controllers_of(config_.node))));
 }
 
 task<metadata::MetadataImagePtr> NodeQuorum::image() {
   return runtime::call_on(environment_.quorum_shard(), [this] { return runtime::ready(state_->image()); });
 }
 
-task<bool> NodeQuorum::reached(Offset offset) {
+task<bool> NodeQuorum::wait_for_offset(Offset offset) {
   return runtime::call_on(environment_.quorum_shard(), [this, offset] {
-    return wait_in_steps([this, offset](int64_t until_us) { return state_->reached(offset, until_us); },
+    return wait_in_steps([this, offset](int64_t until_us) { return state_->wait_for_offset(offset, until_us); },
                          registration_deadline_us());
   });
 }
 
 task<void> NodeQuorum::publish_to_shards() {
-  return runtime::call_on(environment_.quorum_shard(), [this] { return state_->feed().start(state_->image()); });
+  return runtime::call_on(environment_.quorum_shard(), [this] { return state_->publisher().start(state_->image()); });
 }
 
-task<void> NodeQuorum::hand_over() {
+task<void> NodeQuorum::resign() {
   return runtime::call_on(environment_.quorum_shard(), [this] {
     return voter_ == nullptr || quorum_->is_only_voter() ? runtime::ready() : voter_->stop();
   });
 }
 
-task<void> NodeQuorum::stop_here() {
+task<void> NodeQuorum::stop_on_shard() {
   if (work_) co_await work_->stop();
   if (remote_) co_await remote_->stop();
   if (voter_) co_await voter_->stop();
@@ -480,7 +483,7 @@ task<void> NodeQuorum::stop_here() {
 }
 
 task<void> NodeQuorum::stop() {
-  return runtime::call_on(environment_.quorum_shard(), [this] { return stop_here(); });
+  return runtime::call_on(environment_.quorum_shard(), [this] { return stop_on_shard(); });
 }
 
 }  // namespace moldau::server

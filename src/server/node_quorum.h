@@ -25,13 +25,13 @@ class NodeQuorum {
   // `on_fatal` is called with an error message if the node cannot continue.
   NodeQuorum(runtime::Environment& environment, const metadata::LoadedConfig& config, replicas::Replicas& replicas,
              quorum::ControllerChannel& channel, client::SecurityPtr to_controllers,
-             std::function<void(const std::string&)> end_node)
+             std::function<void(const std::string&)> on_fatal)
       : environment_(environment),
         config_(config),
         replicas_(replicas),
         channel_(channel),
         to_controllers_(std::move(to_controllers)),
-        end_node_(std::move(end_node)) {}
+        on_fatal_(std::move(on_fatal)) {}
 
   // Queries the controllers for the cluster ID, for a node that joins an existing quorum. Waits up to
   // initial.broker.registration.timeout.ms. Here and in the next two functions, the error includes advice for the
@@ -46,7 +46,7 @@ class NodeQuorum {
   [[nodiscard]] runtime::task<result<void, std::string>> read(std::string cluster_id);
   // A sole voter becomes the leader of the next epoch. Any other node participates in elections or observes, and
   // follows the leader. Returns once this node has all committed records.
-  [[nodiscard]] runtime::task<result<void, std::string>> begin();
+  [[nodiscard]] runtime::task<result<void, std::string>> start();
 
   // The problem that prevents this node from participating in the quorum, with advice; empty if none. Thread-safe.
   [[nodiscard]] std::string problem() const { return *problem_.load(); }
@@ -55,30 +55,30 @@ class NodeQuorum {
   [[nodiscard]] runtime::task<metadata::MetadataImagePtr> image();
   // Waits until the image contains the record at `offset`. Returns false on shutdown or after
   // initial.broker.registration.timeout.ms.
-  [[nodiscard]] runtime::task<bool> reached(Offset offset);
+  [[nodiscard]] runtime::task<bool> wait_for_offset(Offset offset);
   // Publishes the current image, and every later one, to all shards.
   [[nodiscard]] runtime::task<void> publish_to_shards();
   // In a multi-voter quorum, stops participating in elections and, if leader, resigns. Call before closing the
   // controller listener, after which the others could not fetch from this node.
-  [[nodiscard]] runtime::task<void> hand_over();
+  [[nodiscard]] runtime::task<void> resign();
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  using Done = result<void, std::string>;
+  using Status = result<void, std::string>;
   [[nodiscard]] storage::LogOptions log_options() const;
-  [[nodiscard]] quorum::Feed::Steps steps() const;
-  [[nodiscard]] runtime::task<Done> read_here(std::string cluster_id);
-  [[nodiscard]] runtime::task<Done> set_damaged_log_aside(std::string cluster_id, std::string damage);
-  [[nodiscard]] runtime::task<bool> have_others_a_leader(std::string cluster_id);
+  [[nodiscard]] quorum::MetadataPublisher::Steps steps() const;
+  [[nodiscard]] runtime::task<Status> read_on_shard(std::string cluster_id);
+  [[nodiscard]] runtime::task<Status> move_corrupt_log_aside(std::string cluster_id, std::string corruption);
+  [[nodiscard]] runtime::task<bool> peers_have_leader(std::string cluster_id);
   void set_problem(std::string text) { problem_.store(std::make_shared<const std::string>(std::move(text))); }
-  void look_for_problem();
-  [[nodiscard]] runtime::task<Done> open_controller(const std::string& cluster_id);
-  [[nodiscard]] Done check_only_log() const;
+  void update_problem();
+  [[nodiscard]] runtime::task<Status> open_controller(const std::string& cluster_id);
+  [[nodiscard]] Status check_sole_voter_log() const;
   void open_replica(const std::string& cluster_id);
-  [[nodiscard]] runtime::task<Done> begin_here();
-  [[nodiscard]] runtime::task<Done> take_over_if_asked();
-  [[nodiscard]] runtime::task<Done> catch_up();
-  [[nodiscard]] runtime::task<void> stop_here();
+  [[nodiscard]] runtime::task<Status> start_on_shard();
+  [[nodiscard]] runtime::task<Status> take_over_if_requested();
+  [[nodiscard]] runtime::task<Status> catch_up();
+  [[nodiscard]] runtime::task<void> stop_on_shard();
   [[nodiscard]] int64_t registration_deadline_us() const;
   [[nodiscard]] runtime::task<bool> wait_in_steps(std::function<runtime::task<bool>(int64_t)> wait,
                                                   int64_t deadline_us);
@@ -89,7 +89,7 @@ class NodeQuorum {
   replicas::Replicas& replicas_;
   quorum::ControllerChannel& channel_;
   client::SecurityPtr to_controllers_;
-  std::function<void(const std::string&)> end_node_;
+  std::function<void(const std::string&)> on_fatal_;
   std::atomic<std::shared_ptr<const std::string>> problem_{std::make_shared<const std::string>()};
 
   // These are used only on the quorum shard.

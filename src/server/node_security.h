@@ -21,17 +21,17 @@ namespace moldau::server {
 
 class NodeSecurity {
  public:
-  using Done = result<void, std::string>;  // the error names the config key and includes advice
+  using Status = result<void, std::string>;  // the error names the config key and includes advice
 
   // `network` must outlive this object. `cluster_id` is called during client authentication.
   NodeSecurity(runtime::Environment& environment, const metadata::NetworkConfig& network,
                std::function<std::string()> cluster_id);
 
   // Loads all certificates and keys for the static configuration.
-  [[nodiscard]] runtime::task<Done> load(const metadata::ConfigMap& file);
+  [[nodiscard]] runtime::task<Status> load(const metadata::ConfigMap& static_config);
   // Checks whether update() would succeed. `listeners` are the broker listeners.
-  [[nodiscard]] runtime::task<Done> check(std::vector<metadata::ListenerEndpoint> listeners,
-                                          metadata::EffectiveConfig config) const;
+  [[nodiscard]] runtime::task<Status> check(std::vector<metadata::ListenerEndpoint> listeners,
+                                            metadata::EffectiveConfig config) const;
   // Adds new listeners, and reloads changed configs and files. Returns one message per failure; on failure, an existing
   // listener is left unchanged and a new one is not added.
   [[nodiscard]] runtime::task<std::vector<std::string>> update(std::vector<metadata::ListenerEndpoint> listeners,
@@ -40,7 +40,8 @@ class NodeSecurity {
   [[nodiscard]] runtime::task<void> stop();
 
   // The following functions are thread-safe.
-  [[nodiscard]] ListenerSecurityPtr of(std::string_view listener_name) const;  // null if there is no such listener
+  [[nodiscard]] ListenerSecurityPtr for_listener(
+      std::string_view listener_name) const;  // null if there is no such listener
   [[nodiscard]] bool uses_certificates() const;
   // One message per certificate that expires within 30 days.
   [[nodiscard]] std::vector<std::string> problems(int64_t now_ms) const;
@@ -52,8 +53,8 @@ class NodeSecurity {
   using ByName = std::map<std::string, ListenerSecurityPtr, std::less<>>;
 
   // As in Kafka, outbound connections use the local settings for the target listener's name.
-  struct Peers {
-    Peers(std::string name, metadata::SecurityProtocol of_listener, std::string_view key);
+  struct PeerSecurity {
+    PeerSecurity(std::string name, metadata::SecurityProtocol listener_protocol, std::string_view key);
 
     std::string listener_name;
     metadata::SecurityProtocol protocol;
@@ -62,13 +63,13 @@ class NodeSecurity {
     metadata::ConfigMap authentication;  // the authentication_settings() of the static config
   };
 
-  [[nodiscard]] Done load_credentials(Peers& peers, const metadata::ConfigMap& file);
-  [[nodiscard]] Done check_authentication_of_nodes(const metadata::ConfigMap& config,
-                                                   std::string_view listener_name) const;
-  [[nodiscard]] runtime::task<Done> set_listener(metadata::ListenerEndpoint listener,
-                                                 const metadata::EffectiveConfig& config);
-  [[nodiscard]] runtime::task<Done> reload_certificates(tls::Context& context, tls::Settings settings,
-                                                        std::string listener_name, std::string_view purpose);
+  [[nodiscard]] Status load_credentials(PeerSecurity& peers, const metadata::ConfigMap& static_config);
+  [[nodiscard]] Status check_inter_node_authentication(const metadata::ConfigMap& config,
+                                                       std::string_view listener_name) const;
+  [[nodiscard]] runtime::task<Status> set_listener(metadata::ListenerEndpoint listener,
+                                                   const metadata::EffectiveConfig& config);
+  [[nodiscard]] runtime::task<Status> reload_certificates(tls::Context& context, tls::Settings settings,
+                                                          std::string listener_name, std::string_view purpose);
   [[nodiscard]] runtime::task<void> replace(std::string listener_name, ListenerSecurityPtr security);
   [[nodiscard]] std::vector<metadata::ListenerEndpoint> with_controllers(
       std::vector<metadata::ListenerEndpoint> listeners) const;
@@ -77,8 +78,8 @@ class NodeSecurity {
   const metadata::NetworkConfig& network_;
   std::function<std::string()> cluster_id_;
   std::atomic<std::shared_ptr<const ByName>> listeners_{std::make_shared<const ByName>()};
-  Peers to_brokers_;
-  Peers to_controllers_;
+  PeerSecurity to_brokers_;
+  PeerSecurity to_controllers_;
 };
 
 }  // namespace moldau::server

@@ -16,38 +16,38 @@ using runtime::task;
 using tls::TestCertificate;
 using ConnectionPtr = std::unique_ptr<runtime::Connection>;
 
-const TestCertificate trusted = tls::make_certificate({.name = {{"CN", "trusted"}}, .is_authority = true});
+const TestCertificate trusted = tls::make_certificate({.name = {{"CN", "trusted"}}, .is_ca = true});
 
-std::string store_for(const std::string& name) {
-  const TestCertificate made = tls::make_certificate({.name = {{"CN", name}}}, &trusted);
-  return made.key_pem() + made.certificate_pem();
+std::string keystore_for(const std::string& name) {
+  const TestCertificate certificate = tls::make_certificate({.name = {{"CN", name}}}, &trusted);
+  return certificate.key_pem() + certificate.certificate_pem();
 }
 
-task<void> put(Environment& environment, const std::string& path, const std::string& text) {
+task<void> write_text(Environment& environment, const std::string& path, const std::string& text) {
   const Bytes bytes = to_bytes(text);
   EXPECT_TRUE(co_await runtime::write_file_atomically(environment.files(), path, bytes));
 }
 
 // The subject of the certificate that the listener presents to clients.
-task<std::string> shown_name(Environment& environment, const NodeSecurity& security) {
+task<std::string> presented_subject(Environment& environment, const NodeSecurity& security) {
   ConnectionPtr accepted;
-  runtime::Signal came;
+  runtime::Signal on_accept;
   const auto listener = *environment.network().listen({"", 9092}, [&](ConnectionPtr connection) {
     accepted = std::move(connection);
-    came.notify_all();
+    on_accept.notify_all();
   });
   tls::Context context(tls::Side::client);
   EXPECT_TRUE(
       co_await context.load(environment, tls::Settings({{"ssl.truststore.certificates", trusted.certificate_pem()},
                                                         {"ssl.endpoint.identification.algorithm", ""}})));
   const auto client = context.wrap(*co_await environment.network().connect({"node", 9092}, 3000), "node");
-  while (!accepted) co_await came.wait();
-  const auto server = security.of("SSL")->tls->wrap(std::move(accepted));
-  runtime::Scope both;
-  both.spawn([](tls::Connection& connection) -> task<void> { (void)co_await connection.handshake(); }(*server));
+  while (!accepted) co_await on_accept.wait();
+  const auto server = security.for_listener("SSL")->tls->wrap(std::move(accepted));
+  runtime::Scope handshakes;
+  handshakes.spawn([](tls::Connection& connection) -> task<void> { (void)co_await connection.handshake(); }(*server));
   const auto done = co_await client->handshake();
-  co_await both.join();
-  co_return done ? tls::subject_of(*client->peer_certificate()) : client->problem();
+  co_await handshakes.join();
+  co_return done ? tls::subject_of(*client->peer_certificate()) : client->failure_reason();
 }
 
 TEST(NodeSecurity, certificates_are_replaced_when_their_file_or_their_setting_changes) {
@@ -57,21 +57,21 @@ TEST(NodeSecurity, certificates_are_replaced_when_their_file_or_their_setting_ch
   bool done = false;
   runtime::simulated::World world(1);
   world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
-    co_await put(environment, "/node.pem", store_for("first"));
+    co_await write_text(environment, "/node.pem", keystore_for("first"));
     NodeSecurity security(environment, network, [] { return std::string(); });
     EXPECT_TRUE(co_await security.load(config));
     const auto update = [&] { return security.update(network.listeners, metadata::EffectiveConfig(config)); };
-    EXPECT_EQ(co_await shown_name(environment, security), "CN=first");
-    co_await put(environment, "/node.pem", store_for("second"));
+    EXPECT_EQ(co_await presented_subject(environment, security), "CN=first");
+    co_await write_text(environment, "/node.pem", keystore_for("second"));
     (void)co_await update();
-    EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
-    co_await put(environment, "/node.pem", "no certificate");
+    EXPECT_EQ(co_await presented_subject(environment, security), "CN=second");
+    co_await write_text(environment, "/node.pem", "no certificate");
     for (int i = 0; i < 2; ++i) EXPECT_EQ((co_await update()).size(), 1u) << "the failure is reported on every update";
-    EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
-    co_await put(environment, "/other.pem", store_for("third"));
+    EXPECT_EQ(co_await presented_subject(environment, security), "CN=second");
+    co_await write_text(environment, "/other.pem", keystore_for("third"));
     config["listener.name.ssl.ssl.keystore.location"] = "/other.pem";
     (void)co_await update();
-    EXPECT_EQ(co_await shown_name(environment, security), "CN=third");
+    EXPECT_EQ(co_await presented_subject(environment, security), "CN=third");
     co_await security.stop();
     done = true;
   });
@@ -85,7 +85,7 @@ TEST(NodeSecurity, error_names_invalid_listener_prefixed_config) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& node = world.add_node("node");
   world.boot(node, [&](Environment& environment) -> task<void> {
-    co_await put(environment, "/good.pem", store_for("node"));
+    co_await write_text(environment, "/good.pem", keystore_for("node"));
     NodeSecurity security(environment, network, [] { return std::string(); });
     const auto loaded = co_await security.load(
         {{"ssl.keystore.location", "/good.pem"}, {"listener.name.outer.ssl.principal.mapping.rules", "RULE:("}});
@@ -103,7 +103,7 @@ std::string load_problem(metadata::SecurityProtocol protocol, metadata::ConfigMa
   runtime::simulated::World world(1);
   runtime::simulated::Node& node = world.add_node("node");
   world.boot(node, [&](Environment& environment) -> task<void> {
-    co_await put(environment, "/good.pem", store_for("node"));
+    co_await write_text(environment, "/good.pem", keystore_for("node"));
     NodeSecurity security(environment, network, [] { return std::string(); });
     if (const auto loaded = co_await security.load(config); !loaded) problem = loaded.error();
   });
@@ -142,8 +142,8 @@ TEST(NodeSecurity, new_configuration_is_validated_without_being_applied) {
   bool done = false;
   runtime::simulated::World world(1);
   world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
-    co_await put(environment, "/node.pem", store_for("first"));
-    co_await put(environment, "/next.pem", store_for("second"));
+    co_await write_text(environment, "/node.pem", keystore_for("first"));
+    co_await write_text(environment, "/next.pem", keystore_for("second"));
     NodeSecurity security(environment, network, [] { return std::string(); });
     EXPECT_TRUE(co_await security.load(config));
     metadata::ConfigMap next{{"listener.name.ssl.ssl.keystore.location", "/missing.pem"}};
@@ -151,7 +151,7 @@ TEST(NodeSecurity, new_configuration_is_validated_without_being_applied) {
     EXPECT_TRUE(!missing && missing.error().starts_with("listener.name.ssl.ssl.keystore.location: ")) << "accepted";
     next["listener.name.ssl.ssl.keystore.location"] = "/next.pem";
     EXPECT_TRUE(co_await security.check(network.listeners, metadata::EffectiveConfig(next)));
-    EXPECT_EQ(co_await shown_name(environment, security), "CN=first");
+    EXPECT_EQ(co_await presented_subject(environment, security), "CN=first");
     done = true;
   });
   EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000));
@@ -163,7 +163,7 @@ TEST(NodeSecurity, reports_expiring_certificates_and_exports_expiry_metric) {
   bool done = false;
   runtime::simulated::World world(1);
   world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
-    co_await put(environment, "/node.pem", store_for("node"));
+    co_await write_text(environment, "/node.pem", keystore_for("node"));
     NodeSecurity security(environment, network, [] { return std::string(); });
     EXPECT_TRUE(co_await security.load({{"ssl.keystore.location", "/node.pem"}}));
     const MetricFamily expiry = security.describe();

@@ -20,32 +20,32 @@ using runtime::task;
 
 inline constexpr auto topic = "orders";
 
-struct Sent {
+struct ProduceResults {
   std::map<int64_t, std::string> acknowledged;  // by offset
   int failures = 0;
 };
 
 inline task<int32_t> leader_of(Cluster& cluster) {
   while (true) {
-    const auto answer = co_await cluster.metadata(std::vector<std::string>{topic});
-    if (answer && !answer->topics.empty() && !answer->topics[0].partitions.empty() &&
-        answer->topics[0].partitions[0].leader_id >= 0)
-      co_return answer->topics[0].partitions[0].leader_id;
+    const auto response = co_await cluster.metadata(std::vector<std::string>{topic});
+    if (response && !response->topics.empty() && !response->topics[0].partitions.empty() &&
+        response->topics[0].partitions[0].leader_id >= 0)
+      co_return response->topics[0].partitions[0].leader_id;
     co_await runtime::sleep_ms(50);
   }
 }
 
 inline task<void> make_topic(Cluster& cluster, int16_t replicas, int32_t partitions = 1,
                              std::vector<std::pair<std::string, std::string>> configs = {}) {
-  const auto made = co_await client::create_topic(
+  const auto created = co_await client::create_topic(
       cluster,
       {.name = topic, .partitions = partitions, .replication_factor = replicas, .configs = std::move(configs)});
-  EXPECT_TRUE(made) << made.error().to_string();
+  EXPECT_TRUE(created) << created.error().to_string();
   co_await leader_of(cluster);  // brokers learn of the topic after the controller responds
 }
 
 // Sends records sequentially, with acks=all.
-inline task<void> produce(Cluster& cluster, int from, int count, Sent& sent, int64_t pause_ms = 0,
+inline task<void> produce(Cluster& cluster, int from, int count, ProduceResults& sent, int64_t delay_ms = 0,
                           int32_t partition = 0) {
   client::Producer producer(cluster, {.linger_ms = 0, .allow_auto_create = false});
   for (int i = from; i < from + count; ++i) {
@@ -59,7 +59,7 @@ inline task<void> produce(Cluster& cluster, int from, int count, Sent& sent, int
                                                });
     EXPECT_TRUE(queued) << queued.error().to_string();
     co_await producer.flush();
-    if (pause_ms > 0) co_await runtime::sleep_ms(pause_ms);
+    if (delay_ms > 0) co_await runtime::sleep_ms(delay_ms);
   }
   co_await producer.close();
 }
@@ -79,9 +79,9 @@ inline task<std::map<int64_t, std::string>> read_all(Cluster& cluster, size_t co
 
 inline task<void> wait_for_isr(Cluster& cluster, size_t size) {
   for (int tries = 0; tries < 1000; ++tries) {
-    const auto answer = co_await cluster.metadata(std::vector<std::string>{topic});
-    if (answer && !answer->topics.empty() && !answer->topics[0].partitions.empty() &&
-        answer->topics[0].partitions[0].isr_nodes.size() == size)
+    const auto response = co_await cluster.metadata(std::vector<std::string>{topic});
+    if (response && !response->topics.empty() && !response->topics[0].partitions.empty() &&
+        response->topics[0].partitions[0].isr_nodes.size() == size)
       co_return;
     co_await runtime::sleep_ms(50);
   }

@@ -18,18 +18,18 @@ task<void> read_tree(FileSystem& files, std::string path, Tree& tree) {
   if (!entries) co_return;
   tree[path + "/"] = {};
   for (const runtime::DirectoryEntry& entry : *entries) {
-    const std::string below = path + "/" + entry.name;
+    const std::string child = path + "/" + entry.name;
     if (entry.is_directory) {
-      co_await read_tree(files, below, tree);
+      co_await read_tree(files, child, tree);
     } else {
-      const auto bytes = co_await runtime::read_file(files, below);
-      EXPECT_TRUE(bytes) << below;
-      if (bytes) tree[below] = *bytes;
+      const auto bytes = co_await runtime::read_file(files, child);
+      EXPECT_TRUE(bytes) << child;
+      if (bytes) tree[child] = *bytes;
     }
   }
 }
 
-task<Tree> everything(FileSystem& files) {
+task<Tree> read_all_directories(FileSystem& files) {
   Tree tree;
   for (const char* directory : {"/data", "/b", "/new"}) co_await read_tree(files, directory, tree);
   co_return tree;
@@ -64,35 +64,40 @@ Bytes bootstrap_with(std::string feature, int16_t level) {
   return raft::write_snapshot(snapshot, {}, 0);
 }
 
-struct Refusal {
+struct RejectionCase {
   std::string name;
-  std::string says;                                      // a substring of the error
+  std::string expected_error;                            // a substring of the error
   std::vector<std::string> overrides;                    // configs for the rejected startup
   std::function<task<void>(FileSystem&, Tree)> prepare;  // receives the files left by the last run
   bool has_run_before = true;
-  std::string locked;       // a file locked by another process
-  uint16_t taken_port = 0;  // a port in use by another process
+  std::string locked;          // a file locked by another process
+  uint16_t occupied_port = 0;  // a port in use by another process
 };
 
-std::vector<Refusal> refusals() {
+std::vector<RejectionCase> rejection_cases() {
   const std::vector<std::string> with_new = {"log.dirs=/data,/new/disk"};
-  std::vector<Refusal> all;
-  all.push_back({.name = "port_in_use", .says = "another port", .overrides = with_new, .taken_port = 9092});
-  all.push_back({.name = "controller_port_in_use", .says = "another port", .overrides = with_new, .taken_port = 9093});
+  std::vector<RejectionCase> all;
+  all.push_back(
+      {.name = "port_in_use", .expected_error = "another port", .overrides = with_new, .occupied_port = 9092});
+  all.push_back({.name = "controller_port_in_use",
+                 .expected_error = "another port",
+                 .overrides = with_new,
+                 .occupied_port = 9093});
   all.push_back({.name = "port_in_use_at_the_first_start",
-                 .says = "another port",
+                 .expected_error = "another port",
                  .overrides = {},
                  .has_run_before = false,
-                 .taken_port = 9092});
-  all.push_back(
-      {.name = "another_node_id", .says = "belongs to node 1", .overrides = {"node.id=7", "log.dirs=/data,/new/disk"}});
+                 .occupied_port = 9092});
+  all.push_back({.name = "another_node_id",
+                 .expected_error = "belongs to node 1",
+                 .overrides = {"node.id=7", "log.dirs=/data,/new/disk"}});
   all.push_back({.name = "directory_in_use",
-                 .says = "in use by another process",
+                 .expected_error = "in use by another process",
                  .overrides = {"log.dirs=/data,/b,/new/disk"},
                  .prepare = [](FileSystem& files, Tree) { return replace(files, "/b/.lock", {}); },
                  .locked = "/b/.lock"});
   all.push_back({.name = "corrupt_metadata_log",
-                 .says = "not a torn tail",
+                 .expected_error = "not a torn tail",
                  .overrides = with_new,
                  .prepare = [](FileSystem& files, Tree tree) {
                    Bytes log = tree.at(std::string(log_file));
@@ -100,14 +105,14 @@ std::vector<Refusal> refusals() {
                    return replace(files, std::string(log_file), log);
                  }});
   all.push_back({.name = "unreadable_quorum_state",
-                 .says = "quorum-state",
+                 .expected_error = "quorum-state",
                  .overrides = with_new,
                  .prepare = [](FileSystem& files, Tree) -> task<void> {
                    for (const char* path : {"/data/__cluster_metadata-0/quorum-state", "/data/.moldau_voter"})
                      co_await replace(files, path, to_bytes("nonsense"));
                  }});
   all.push_back({.name = "metadata_in_another_directory",
-                 .says = "set metadata.log.dir=/data",
+                 .expected_error = "set metadata.log.dir=/data",
                  .overrides = {"log.dirs=/b,/data,/new/disk"},
                  .prepare = [](FileSystem& files, Tree tree) -> task<void> {
                    const auto found = raft::read_meta_properties(as_text(tree.at("/data/meta.properties")));
@@ -118,14 +123,14 @@ std::vector<Refusal> refusals() {
                    co_await replace(files, "/b/t-0/partition.metadata", to_bytes("x"));
                  }});
   all.push_back({.name = "lost_metadata_log",
-                 .says = "the metadata log in",
+                 .expected_error = "the metadata log in",
                  .overrides = with_new,
                  .prepare = [](FileSystem& files, Tree) -> task<void> {
                    EXPECT_TRUE(co_await runtime::remove_tree(files, "/data/__cluster_metadata-0"));
                    EXPECT_TRUE(co_await runtime::make_directories(files, "/data/t-0"));
                  }});
   all.push_back({.name = "features_of_a_newer_kafka",
-                 .says = "metadata.version is finalized at 99",
+                 .expected_error = "metadata.version is finalized at 99",
                  .overrides = with_new,
                  .prepare = [](FileSystem& files, Tree tree) -> task<void> {
                    EXPECT_TRUE(co_await runtime::remove_tree(files, "/data"));
@@ -133,7 +138,7 @@ std::vector<Refusal> refusals() {
                    co_await replace(files, "/data/bootstrap.checkpoint", bootstrap_with("metadata.version", 99));
                  }});
   all.push_back({.name = "features_of_a_newer_kafka_in_the_first_snapshot",  // as formatted by Kafka 4.4
-                 .says = "share.version is finalized at 98",
+                 .expected_error = "share.version is finalized at 98",
                  .overrides = with_new,
                  .prepare = [](FileSystem& files, Tree tree) -> task<void> {
                    EXPECT_TRUE(co_await runtime::remove_tree(files, "/data"));
@@ -145,12 +150,12 @@ std::vector<Refusal> refusals() {
       "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"a\" password=\"a\" "
       "user_a=\"a\";";
   all.push_back({.name = "brokers_cannot_log_in",
-                 .says = "sasl.mechanism.inter.broker.protocol: ",
+                 .expected_error = "sasl.mechanism.inter.broker.protocol: ",
                  .overrides = {"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
                                "sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.mechanism.inter.broker.protocol=PLAIN",
                                "listener.name.plaintext.plain." + plain_login}});
   all.push_back({.name = "controllers_cannot_log_in",
-                 .says = "sasl.mechanism.controller.protocol: ",
+                 .expected_error = "sasl.mechanism.controller.protocol: ",
                  .overrides = {"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
                                "sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.controller.protocol=SCRAM-SHA-512",
                                "listener.name.controller.plain." + plain_login,
@@ -158,7 +163,7 @@ std::vector<Refusal> refusals() {
   return all;
 }
 
-class RefusedStart : public testing::TestWithParam<Refusal> {};
+class RefusedStart : public testing::TestWithParam<RejectionCase> {};
 
 task<void> start_and_stop(runtime::Environment& environment, std::vector<std::string> overrides) {
   Node node(environment, test_config(overrides));
@@ -167,21 +172,21 @@ task<void> start_and_stop(runtime::Environment& environment, std::vector<std::st
   co_await node.stop();
 }
 
-task<void> be_refused(runtime::Environment& environment, const Refusal& refusal) {
+task<void> expect_startup_rejected(runtime::Environment& environment, const RejectionCase& test_case) {
   FileSystem& files = environment.files();
   std::unique_ptr<runtime::FileLock> lock;
-  if (!refusal.locked.empty()) lock = std::move(*co_await files.lock(refusal.locked));
+  if (!test_case.locked.empty()) lock = std::move(*co_await files.lock(test_case.locked));
   std::unique_ptr<runtime::Listener> listener;
-  if (refusal.taken_port != 0)
-    listener = std::move(
-        *environment.network().listen({"10.0.0.1", refusal.taken_port}, [](std::unique_ptr<runtime::Connection>) {}));
-  const Tree before = co_await everything(files);
-  Node node(environment, test_config(refusal.overrides));
+  if (test_case.occupied_port != 0)
+    listener = std::move(*environment.network().listen({"10.0.0.1", test_case.occupied_port},
+                                                       [](std::unique_ptr<runtime::Connection>) {}));
+  const Tree before = co_await read_all_directories(files);
+  Node node(environment, test_config(test_case.overrides));
   const auto started = co_await node.start();
   EXPECT_FALSE(started);
-  if (!started) EXPECT_NE(started.error().find(refusal.says), std::string::npos) << started.error();
+  if (!started) EXPECT_NE(started.error().find(test_case.expected_error), std::string::npos) << started.error();
   co_await node.stop();
-  EXPECT_EQ(differences(before, co_await everything(files)), std::vector<std::string>{});
+  EXPECT_EQ(differences(before, co_await read_all_directories(files)), std::vector<std::string>{});
   if (listener) listener->close();
 }
 
@@ -192,9 +197,9 @@ TEST_P(RefusedStart, leaves_directories_unchanged) {
   world.boot(server, [&](runtime::Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
     if (GetParam().has_run_before) co_await start_and_stop(environment, {});
-    const Tree good = co_await everything(files);
+    const Tree good = co_await read_all_directories(files);
     if (GetParam().prepare) co_await GetParam().prepare(files, good);
-    co_await be_refused(environment, GetParam());
+    co_await expect_startup_rejected(environment, GetParam());
     // Undo the injected fault.
     if (GetParam().prepare) {
       EXPECT_TRUE(co_await runtime::remove_tree(files, "/data"));
@@ -207,8 +212,8 @@ TEST_P(RefusedStart, leaves_directories_unchanged) {
   EXPECT_TRUE(world.run_until([&] { return done; }, 600'000'000));
 }
 
-INSTANTIATE_TEST_SUITE_P(For, RefusedStart, testing::ValuesIn(refusals()),
-                         [](const auto& refusal) { return refusal.param.name; });
+INSTANTIATE_TEST_SUITE_P(For, RefusedStart, testing::ValuesIn(rejection_cases()),
+                         [](const auto& test_case) { return test_case.param.name; });
 
 }  // namespace
 }  // namespace moldau::server

@@ -12,7 +12,7 @@ namespace {
 
 using runtime::task;
 
-task<void> registration_story(TestBroker& broker) {
+task<void> registration_scenario(TestBroker& broker) {
   const metadata::MetadataImage& image = *broker.broker().replicas.first_shard().image;
   const auto* controller = image.controllers.find(1);
   EXPECT_NE(controller, nullptr);
@@ -25,14 +25,14 @@ task<void> registration_story(TestBroker& broker) {
   EXPECT_FALSE((*controller)->incarnation_id.is_zero());
 }
 
-TEST(Registration, contains_the_controllers_endpoints_and_features) { with_broker(registration_story); }
+TEST(Registration, contains_the_controllers_endpoints_and_features) { with_broker(registration_scenario); }
 
-task<void> ask_the_controller(TestBroker& broker) {
+task<void> query_controller(TestBroker& broker) {
   broker.client().listener_name = "CONTROLLER";
   broker.client().role = broker.broker().role_of("CONTROLLER");
   protocol::DescribeClusterRequest request;
   request.endpoint_type = 2;
-  const auto cluster = co_await broker.ask<protocol::DescribeClusterResponse>(request);
+  const auto cluster = co_await broker.send<protocol::DescribeClusterResponse>(request);
   EXPECT_EQ(cluster.error_code, protocol::ErrorCode::none);
   EXPECT_EQ(cluster.endpoint_type, 2);
   EXPECT_EQ(cluster.controller_id, 1);
@@ -41,21 +41,21 @@ task<void> ask_the_controller(TestBroker& broker) {
   EXPECT_EQ(cluster.brokers[0].host, "10.0.0.1");
   EXPECT_EQ(cluster.brokers[0].port, 9093);
 
-  protocol::ApiVersionsRequest which;
-  which.client_software_name = which.client_software_version = "test";
-  std::set<int16_t> offered;
-  const auto api_versions = co_await broker.ask<protocol::ApiVersionsResponse>(which);
-  for (const auto& api : api_versions.api_keys) offered.insert(api.api_key);
-  EXPECT_TRUE(offered.contains(static_cast<int16_t>(protocol::ApiKey::describe_quorum)));
-  EXPECT_FALSE(offered.contains(static_cast<int16_t>(protocol::ApiKey::produce)))
+  protocol::ApiVersionsRequest versions_request;
+  versions_request.client_software_name = versions_request.client_software_version = "test";
+  std::set<int16_t> advertised;
+  const auto api_versions = co_await broker.send<protocol::ApiVersionsResponse>(versions_request);
+  for (const auto& api : api_versions.api_keys) advertised.insert(api.api_key);
+  EXPECT_TRUE(advertised.contains(static_cast<int16_t>(protocol::ApiKey::describe_quorum)));
+  EXPECT_FALSE(advertised.contains(static_cast<int16_t>(protocol::ApiKey::produce)))
       << "a controller has no partitions for producers";
   for (const protocol::ApiKey api :
        {protocol::ApiKey::fetch, protocol::ApiKey::fetch_snapshot, protocol::ApiKey::broker_registration,
         protocol::ApiKey::broker_heartbeat, protocol::ApiKey::alter_partition, protocol::ApiKey::envelope})
-    EXPECT_TRUE(offered.contains(static_cast<int16_t>(api))) << protocol::api_info(api).name;
+    EXPECT_TRUE(advertised.contains(static_cast<int16_t>(api))) << protocol::api_info(api).name;
 }
 
-TEST(Registration, controller_listener_advertises_controller_apis) { with_broker(ask_the_controller); }
+TEST(Registration, controller_listener_advertises_controller_apis) { with_broker(query_controller); }
 
 }  // namespace
 }  // namespace moldau::server

@@ -16,34 +16,34 @@ using Outcome = result<void, std::string>;
 namespace {
 
 struct StopRequest {
-  bool asked = false;
+  bool is_requested = false;
   std::string failure;  // the fatal error that caused the shutdown, if any
   runtime::Signal changed;
   Node* node = nullptr;  // set during startup
 
-  void ask() {
-    asked = true;
+  void request() {
+    is_requested = true;
     changed.notify_all();
-    if (node != nullptr) node->give_up_start();
+    if (node != nullptr) node->abort_startup();
   }
 };
 
 task<void> serve(runtime::Environment& environment, metadata::LoadedConfig config, const RunOptions& options,
                  StopRequest& stop, Outcome& outcome) {
   Node node(environment, std::move(config));
-  const std::shared_ptr<void> kept = options.on_starting ? options.on_starting(node) : nullptr;
-  node.on_fatal = [&stop](const std::string& why) {
-    stop.failure = why;
-    stop.ask();
+  const std::shared_ptr<void> keep_alive = options.on_starting ? options.on_starting(node) : nullptr;
+  node.on_fatal = [&stop](const std::string& reason) {
+    stop.failure = reason;
+    stop.request();
   };
   stop.node = &node;
   outcome = co_await node.start();
   stop.node = nullptr;
   // A startup interrupted by a signal is not a failure.
-  if (!outcome && stop.asked && stop.failure.empty()) outcome = Outcome{};
+  if (!outcome && stop.is_requested && stop.failure.empty()) outcome = Outcome{};
   if (outcome && node.is_ready()) {
     if (options.on_ready) options.on_ready(node);
-    while (!stop.asked) co_await stop.changed.wait();
+    while (!stop.is_requested) co_await stop.changed.wait();
     log_info("stopping");
   }
   co_await node.stop();
@@ -58,17 +58,17 @@ Outcome run_server(metadata::LoadedConfig config, RunOptions options) {
   Outcome outcome;
   const auto on_signal = [&stop](int signal) {
     log_info("received SIG{}", sigabbrev_np(signal));
-    stop.ask();
+    stop.request();
   };
-  const metadata::OwnConfig& own = config.node.own;
+  const metadata::MoldauConfig& moldau_config = config.node.extensions;
   const runtime::ResourceLimits limits = runtime::read_resource_limits();
   const size_t memory_bytes =
-      own.memory_limit_bytes ? static_cast<size_t>(*own.memory_limit_bytes) : limits.memory_bytes;
+      moldau_config.memory_limit_bytes ? static_cast<size_t>(*moldau_config.memory_limit_bytes) : limits.memory_bytes;
   const int shards =
-      own.shards.value_or(static_cast<int>(runtime::MemoryPlan::default_shards(memory_bytes, limits.cpus)));
+      moldau_config.shards.value_or(static_cast<int>(runtime::MemoryPlan::default_shards(memory_bytes, limits.cpus)));
   log_info("using {} shards and a memory limit of {} MiB", shards, memory_bytes >> 20);
   const auto environment = runtime::make_real_environment({.shards = shards,
-                                                           .shares_threads = own.shards_share_threads,
+                                                           .shares_threads = moldau_config.shards_share_threads,
                                                            .memory_limit_bytes = memory_bytes,
                                                            .on_signal = on_signal,
                                                            .is_private = raft::may_hold_secrets});

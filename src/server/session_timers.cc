@@ -12,7 +12,7 @@ SessionTimers::SessionTimers(const SessionDeadlines& deadlines, Session session)
 SessionTimers::~SessionTimers() { stop(); }
 
 void SessionTimers::start() {
-  note_activity();
+  record_activity();
   arm_idle();
 }
 
@@ -21,20 +21,20 @@ void SessionTimers::stop() {
     if (*timer != runtime::no_timer) runtime::Shard::current().cancel(std::exchange(*timer, runtime::no_timer));
 }
 
-void SessionTimers::note_activity() { last_activity_us_ = runtime::Shard::current().now_us(); }
+void SessionTimers::record_activity() { last_activity_us_ = runtime::Shard::current().now_us(); }
 
 void SessionTimers::arm_idle() {
   if (deadlines_.idle_ms <= 0) return;
   idle_timer_ = runtime::Shard::current().call_at(last_activity_us_ + deadlines_.idle_ms * 1000, [this] {
     idle_timer_ = runtime::no_timer;
-    const bool is_silent = runtime::Shard::current().now_us() - last_activity_us_ >= deadlines_.idle_ms * 1000;
-    if (is_silent && !session_.is_serving()) return session_.on_idle();
-    if (is_silent) note_activity();
+    const bool is_idle = runtime::Shard::current().now_us() - last_activity_us_ >= deadlines_.idle_ms * 1000;
+    if (is_idle && !session_.is_serving()) return session_.on_idle();
+    if (is_idle) record_activity();
     arm_idle();
   });
 }
 
-void SessionTimers::note_incomplete(bool is_incomplete) {
+void SessionTimers::set_incomplete(bool is_incomplete) {
   if (!is_incomplete) {
     incomplete_since_us_ = -1;
     return;
@@ -44,7 +44,7 @@ void SessionTimers::note_incomplete(bool is_incomplete) {
   if (receive_timer_ == runtime::no_timer) arm_receive(incomplete_since_us_ + deadlines_.receive_timeout_ms * 1000);
 }
 
-void SessionTimers::excuse(int64_t waited_us) {
+void SessionTimers::extend_deadline(int64_t waited_us) {
   if (incomplete_since_us_ >= 0) incomplete_since_us_ += waited_us;
 }
 

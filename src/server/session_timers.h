@@ -29,13 +29,13 @@ class SessionTimers {
 
   void start();
   // Call whenever bytes are received or sent.
-  void note_activity();
+  void record_activity();
   [[nodiscard]] int64_t last_activity_us() const { return last_activity_us_; }
 
   // Call after each read. A request's receive timeout starts at its first byte.
-  void note_incomplete(bool is_incomplete);
+  void set_incomplete(bool is_incomplete);
   // Extends the receive deadline by the time for which the node itself delayed the request.
-  void excuse(int64_t waited_us);
+  void extend_deadline(int64_t waited_us);
   void stop();
 
  private:

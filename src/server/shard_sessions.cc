@@ -32,7 +32,7 @@ ShardSessions::ShardSessions(broker::Broker& broker, broker::ApiShard& shard, co
       counters_(make_counters(shard.replicas.metrics)) {}
 
 void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::string listener_name) {
-  ListenerSecurityPtr security = security_.of(listener_name);
+  ListenerSecurityPtr security = security_.for_listener(listener_name);
   if (stopping_ || security == nullptr) {
     connection->close();
     return;
@@ -42,7 +42,7 @@ void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::
                                                  budget, logins_, limits_, counters_);
   if (security::SaslSession* const sasl = session->sasl())
     sasl->current_listener = [this, listener_name] {
-      const ListenerSecurityPtr current = security_.of(listener_name);
+      const ListenerSecurityPtr current = security_.for_listener(listener_name);
       return current == nullptr ? nullptr : current->sasl;
     };
   const uint64_t number = next_number_++;
@@ -61,13 +61,14 @@ task<void> ShardSessions::run(std::unique_ptr<ClientSession> session, uint64_t n
 }
 
 bool ShardSessions::close_one() {
-  ClientSession* longest = nullptr;
+  ClientSession* longest_idle = nullptr;
   for (const auto& [number, session] : open_) {
     if (session->listener_name() == reserved_listener_ || session->is_closed()) continue;
-    if (longest == nullptr || session->last_activity_us() < longest->last_activity_us()) longest = session;
+    if (longest_idle == nullptr || session->last_activity_us() < longest_idle->last_activity_us())
+      longest_idle = session;
   }
-  if (longest == nullptr) return false;
-  longest->close("the node exceeded max.connections");
+  if (longest_idle == nullptr) return false;
+  longest_idle->close("the node exceeded max.connections");
   return true;
 }
 

@@ -12,7 +12,7 @@ namespace {
 using runtime::task;
 using tls::TestCertificate;
 
-const TestCertificate issuer = tls::make_certificate({.name = {{"CN", "issuer"}}, .is_authority = true});
+const TestCertificate issuer = tls::make_certificate({.name = {{"CN", "issuer"}}, .is_ca = true});
 
 // Formats PEM for a properties file.
 std::string on_one_line(std::string pem) {
@@ -20,11 +20,12 @@ std::string on_one_line(std::string pem) {
   return pem;
 }
 
-std::string tls_properties(const TestCertificate& own) {
+std::string tls_properties(const TestCertificate& certificate) {
   return fmt::format(
       "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL\nssl.client.auth=required\n"
       "ssl.keystore.key={}\nssl.keystore.certificate.chain={}\nssl.truststore.certificates={}\n",
-      on_one_line(own.key_pem()), on_one_line(own.certificate_pem()), on_one_line(issuer.certificate_pem()));
+      on_one_line(certificate.key_pem()), on_one_line(certificate.certificate_pem()),
+      on_one_line(issuer.certificate_pem()));
 }
 
 TEST(TlsCluster, replicates_and_serves_with_only_tls_listeners) {
@@ -38,8 +39,8 @@ TEST(TlsCluster, replicates_and_serves_with_only_tls_listeners) {
                         {"ssl.truststore.certificates", issuer.certificate_pem()}};
   int written = 0;
   cluster.run_client([&](client::Cluster& connected) -> task<void> {
-    const auto made = co_await client::create_topic(connected, {.name = "orders", .replication_factor = 3});
-    EXPECT_TRUE(made) << made.error().to_string();
+    const auto created = co_await client::create_topic(connected, {.name = "orders", .replication_factor = 3});
+    EXPECT_TRUE(created) << created.error().to_string();
     while (!co_await connected.topic("orders")) co_await runtime::sleep_ms(50);  // brokers learn of it a little later
     client::Producer producer(connected, {.linger_ms = 0, .allow_auto_create = false});  // with acks=all
     for (int i = 0; i < 10; ++i)

@@ -14,13 +14,13 @@ using client::Cluster;
 using runtime::task;
 using ::testing::HasSubstr;
 
-TestCluster growing(const std::string& properties = "", uint64_t seed = 1) {
+TestCluster dynamic_quorum_cluster(const std::string& properties = "", uint64_t seed = 1) {
   return TestCluster(3, seed, properties, TestCluster::Controllers::first_broker);
 }
 
 task<void> make_topic(Cluster& client, std::string name) {
-  const auto made = co_await client::create_topic(client, {.name = std::move(name), .partitions = 2});
-  EXPECT_TRUE(made) << made.error().to_string();
+  const auto created = co_await client::create_topic(client, {.name = std::move(name), .partitions = 2});
+  EXPECT_TRUE(created) << created.error().to_string();
 }
 
 task<std::vector<int32_t>> voters_of(Cluster& client) {
@@ -45,7 +45,7 @@ task<void> remove(Cluster& client, int32_t node) {
 using Ids = std::vector<int32_t>;
 
 TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
-  TestCluster cluster = growing();
+  TestCluster cluster = dynamic_quorum_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     EXPECT_EQ(co_await voters_of(client), Ids{1});
@@ -73,7 +73,7 @@ TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
 }
 
 TEST(VoterChanges, removed_leader_resigns_and_becomes_observer) {
-  TestCluster cluster = growing();
+  TestCluster cluster = dynamic_quorum_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await add(client, 2);
@@ -114,7 +114,7 @@ TEST(VoterChanges, unreplicated_leader_removal_does_not_stall_quorum) {
 }
 
 TEST(VoterChanges, removal_that_leaves_no_live_majority_is_rejected) {
-  TestCluster cluster = growing();
+  TestCluster cluster = dynamic_quorum_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await add(client, 2);
@@ -123,8 +123,8 @@ TEST(VoterChanges, removal_that_leaves_no_live_majority_is_rejected) {
   cluster.kill(3);
   cluster.world.run_for(5 * TestCluster::second_us);
   cluster.run_client([&](Cluster& client) -> task<void> {
-    const auto refused = co_await client::remove_voter(client, 2);
-    EXPECT_THAT(refused ? "" : refused.error().to_string(), HasSubstr("not fetching"));
+    const auto rejected = co_await client::remove_voter(client, 2);
+    EXPECT_THAT(rejected ? "" : rejected.error().to_string(), HasSubstr("not fetching"));
     co_await remove(client, 3);
     co_await remove(client, 2);
     co_await make_topic(client, "alone");
@@ -137,7 +137,7 @@ TEST(VoterChanges, removal_that_leaves_no_live_majority_is_rejected) {
 TEST(VoterChanges, removed_leaders_discover_remaining_voter) {
   for (const uint64_t seed : {1, 2, 3, 4, 5}) {
     SCOPED_TRACE(seed);
-    TestCluster cluster = growing("", seed);
+    TestCluster cluster = dynamic_quorum_cluster("", seed);
     ASSERT_TRUE(cluster.run_until_ready());
     cluster.run_client([&](Cluster& client) -> task<void> {
       co_await add(client, 2);
@@ -163,7 +163,7 @@ TEST(VoterChanges, removed_leaders_discover_remaining_voter) {
 }
 
 TEST(VoterChanges, controllers_auto_join_when_enabled) {
-  TestCluster cluster = growing("controller.quorum.auto.join.enable=true\n");
+  TestCluster cluster = dynamic_quorum_cluster("controller.quorum.auto.join.enable=true\n");
   ASSERT_TRUE(cluster.run_until_ready());
   const auto wait_for_all = [&] {
     cluster.run_client([&](Cluster& client) -> task<void> {
@@ -188,7 +188,7 @@ TEST(VoterChanges, controllers_auto_join_when_enabled) {
 }
 
 TEST(VoterChanges, invalid_changes_are_rejected_with_reason) {
-  TestCluster cluster = growing();
+  TestCluster cluster = dynamic_quorum_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     const auto error_of = [](const client::client_result<>& result) {

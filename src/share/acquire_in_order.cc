@@ -15,10 +15,10 @@ bool SharePartition::needs_keys(const Limits& limits) const {
 }
 
 // The end offset of the last by_key run whose keys have not been recovered since loading; 0 if there is none.
-int64_t SharePartition::learning_end() const {
-  if (examined_ >= end_) return 0;
+int64_t SharePartition::key_recovery_end() const {
+  if (scanned_end_ >= end_) return 0;
   for (const auto& [first, run] : std::views::reverse(runs_)) {
-    if (run.last < examined_) break;
+    if (run.last < scanned_end_) break;
     if (run.state == RecordState::by_key) return run.last + 1;
   }
   return 0;
@@ -27,13 +27,13 @@ int64_t SharePartition::learning_end() const {
 // Called when a record is gone from the log and its key was not persisted (Apache Kafka's share coordinator stores no
 // keys). Any record may have been blocked by it, so all unscanned by_key records become available, possibly causing
 // redelivery.
-void SharePartition::stop_learning() {
+void SharePartition::abort_key_recovery() {
   must_store_all_ = true;
-  for (auto run = split(std::max(examined_, start_)); run != runs_.end(); ++run) {
+  for (auto run = split(std::max(scanned_end_, start_)); run != runs_.end(); ++run) {
     if (run->second.state != RecordState::by_key) continue;
     run->second.state = RecordState::available;
     run->second.write = 0;
-    done_ -= run->second.last - run->first + 1;
+    completed_ -= run->second.last - run->first + 1;
   }
 }
 
@@ -41,90 +41,90 @@ void SharePartition::stop_learning() {
 uint64_t SharePartition::key_to_store(const Run& run) const {
   if (MOLDAU_MUTANT("share-keys-not-stored")) return unknown_key;
   if (run.key != 0) return run.key;
-  return run.last < examined_ ? no_key : run.stored_key;
+  return run.last < scanned_end_ ? no_key : run.stored_key;
 }
 
 bool SharePartition::acquire_in_order(const HolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
-                                      const Wish& wish, const Limits& limits, int64_t now_ms,
+                                      const AcquireOptions& options, const Limits& limits, int64_t now_ms,
                                       std::vector<AcquiredRange>& acquired) {
-  int64_t left = wish.max_records;
-  for (const AcquiredRange& range : acquired) left -= range.last_offset - range.first_offset + 1;
+  int64_t remaining = options.max_records;
+  for (const AcquiredRange& range : acquired) remaining -= range.last_offset - range.first_offset + 1;
   from = std::max(from, start_);
-  const int64_t learning_end = this->learning_end();
+  const int64_t recovery_end = this->key_recovery_end();
   for (const ReadBatch& batch : batches) {
     for (const ReadRecord& record : batch.records) {
       if (record.offset < from) continue;
-      leave_out(from, record.offset - 1);
-      if (left <= 0) return false;
-      if (record.offset >= end_ && room(limits) <= 0) return true;
+      skip_undeliverable(from, record.offset - 1);
+      if (remaining <= 0) return false;
+      if (record.offset >= end_ && remaining_capacity(limits) <= 0) return true;
       from = record.offset + 1;
-      auto run = examine(record, limits);
-      if (run == runs_.end() || record.offset < learning_end || !is_ready(*run)) continue;
-      const bool goes_alone = is_suspect(run->second.deliveries, limits.delivery_count);
-      if (goes_alone && !acquired.empty()) return false;
+      auto run = scan_record(record, limits);
+      if (run == runs_.end() || record.offset < recovery_end || !is_ready(*run)) continue;
+      const bool must_isolate = is_poison_suspect(run->second.deliveries, limits.max_delivery_count);
+      if (must_isolate && !acquired.empty()) return false;
       run = isolate(record.offset);
       lock(run->second, holder, limits, now_ms);
       add(acquired, {record.offset, record.offset, run->second.deliveries});
-      --left;
-      if (goes_alone) return false;
+      --remaining;
+      if (must_isolate) return false;
     }
-    leave_out(from, batch.last_offset);
+    skip_undeliverable(from, batch.last_offset);
     from = std::max(from, batch.last_offset + 1);
   }
-  return left > 0;
+  return remaining > 0;
 }
 
 // Registers the record's key on first sight. Returns the record's run, or end() if the record is complete or blocked.
-SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record, const Limits& limits) {
+SharePartition::Runs::iterator SharePartition::scan_record(const ReadRecord& record, const Limits& limits) {
   const auto& [offset, key] = record;
-  const bool is_known = offset < examined_;
-  examined_ = std::max(examined_, offset + 1);
+  const bool is_known = offset < scanned_end_;
+  scanned_end_ = std::max(scanned_end_, offset + 1);
   if (offset >= end_) {
     MOLDAU_ASSERT(offset == end_);
-    const bool is_free = key == 0 || !limits.in_key_order;
-    if (!is_free && !keys_.enter(key, offset) && !MOLDAU_MUTANT("key-goes-to-two")) {
+    const bool is_unordered = key == 0 || !limits.in_key_order;
+    if (!is_unordered && !keys_.enqueue(key, offset) && !MOLDAU_MUTANT("key-goes-to-two")) {
       append_by_key(offset, offset);
       return runs_.end();
     }
     end_ = offset + 1;
-    return runs_.emplace_hint(runs_.end(), offset, Run{.last = offset, .key = is_free ? 0 : key});
+    return runs_.emplace_hint(runs_.end(), offset, Run{.last = offset, .key = is_unordered ? 0 : key});
   }
   auto run = std::prev(runs_.upper_bound(offset));
   if (run->second.state == RecordState::by_key && !is_known && keys_.is_busy(key)) {
-    (void)keys_.enter(key, offset);
+    (void)keys_.enqueue(key, offset);
     has_changed_ = true;  // an earlier write may have counted the record as complete
   }
   if (is_final(run->second.state) || run->second.state == RecordState::archiving) return runs_.end();
   if (is_known || key == 0 || run->second.stored_key == no_key) return run;
   run = isolate(offset);
   run->second.key = key;
-  const bool is_first = keys_.enter(key, offset);
+  const bool is_first = keys_.enqueue(key, offset);
   if (is_first || run->second.state != RecordState::available || run->second.write != 0 || run->second.deliveries > 0)
     return run;
   run->second = {.last = offset, .state = RecordState::by_key, .write = next_write_, .next = RecordState::by_key};
-  ++done_;
+  ++completed_;
   return runs_.end();
 }
 
 // Skips undeliverable offsets: the records do not exist, have expired, or belong to an aborted transaction.
-void SharePartition::leave_out(int64_t first, int64_t last) {
+void SharePartition::skip_undeliverable(int64_t first, int64_t last) {
   if (last < first) return;
-  examined_ = std::max(examined_, last + 1);
+  scanned_end_ = std::max(scanned_end_, last + 1);
   for (auto run = runs_.upper_bound(first) == runs_.begin() ? runs_.begin() : std::prev(runs_.upper_bound(first));
        run != runs_.end() && run->first <= last; ++run) {
     if (run->second.last < first || run->second.state != RecordState::available || run->second.write != 0) continue;
     if (run->first < first) run = split(first);
     if (run->second.last > last) (void)split(last + 1);
     const uint64_t key = run->second.stored_key;
-    if (key != no_key && learning_end() > 0) {
+    if (key != no_key && key_recovery_end() > 0) {
       if (key != unknown_key) {  // keep blocking the key until its later records are known
         run = isolate(run->first);
         run->second.key = key;
         run->second.locked_until_ms = 0;
-        (void)keys_.enter(key, run->first);
+        (void)keys_.enqueue(key, run->first);
         continue;
       }
-      stop_learning();
+      abort_key_recovery();
     }
     finish(run, RecordState::archived);
   }
@@ -133,13 +133,13 @@ void SharePartition::leave_out(int64_t first, int64_t last) {
 
 // Appends new offsets that are currently not deliverable.
 void SharePartition::append_by_key(int64_t first, int64_t last) {
-  done_ += last - first + 1;
+  completed_ += last - first + 1;
   end_ = last + 1;
   if (runs_.empty()) has_changed_ = true;  // the start offset advances
-  Run* const before = runs_.empty() ? nullptr : &std::prev(runs_.end())->second;
-  if (before != nullptr && before->state == RecordState::by_key && before->write == next_write_ &&
-      before->next == RecordState::by_key)
-    before->last = last;
+  Run* const last_run = runs_.empty() ? nullptr : &std::prev(runs_.end())->second;
+  if (last_run != nullptr && last_run->state == RecordState::by_key && last_run->write == next_write_ &&
+      last_run->next == RecordState::by_key)
+    last_run->last = last;
   else
     runs_.emplace_hint(
         runs_.end(), first,
@@ -147,19 +147,19 @@ void SharePartition::append_by_key(int64_t first, int64_t last) {
 }
 
 // Moves a key's first incomplete record into its own run, so that it appears in the persisted state.
-void SharePartition::bring_forward(uint64_t key, int64_t offset) {
+void SharePartition::promote(uint64_t key, int64_t offset) {
   const Run& found = run_of(offset)->second;
   if (found.state != RecordState::by_key || (found.write != 0 && found.next != RecordState::by_key)) return;
   const auto run = isolate(offset);
   run->second.key = key;
   run->second.write = 0;
-  change(run, RecordState::available);
+  transition(run, RecordState::available);
 }
 
 // Promotes the key's first record that will still be incomplete after the next write.
-void SharePartition::bring_next_forward(uint64_t key) {
-  for (const int64_t offset : keys_.of(key)) {
-    if (!may_end(run_of(offset)->second)) return bring_forward(key, offset);
+void SharePartition::promote_next(uint64_t key) {
+  for (const int64_t offset : keys_.offsets_of(key)) {
+    if (!may_be_complete(run_of(offset)->second)) return promote(key, offset);
   }
 }
 

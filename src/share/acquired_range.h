@@ -24,9 +24,9 @@ inline void add(std::vector<AcquiredRange>& ranges, AcquiredRange range) {
 
 // A poison record often fails the records delivered with it. So records that have used half of their delivery attempts
 // are delivered in ever smaller ranges, and finally alone. `limit` is share.delivery.count.limit.
-inline bool is_suspect(int16_t deliveries, int32_t limit) { return deliveries >= std::max(2, (limit + 1) / 2); }
-inline int64_t max_together(int64_t length, int16_t deliveries, int32_t limit) {
-  if (!is_suspect(deliveries, limit)) return length;
+inline bool is_poison_suspect(int16_t deliveries, int32_t limit) { return deliveries >= std::max(2, (limit + 1) / 2); }
+inline int64_t max_redelivery_size(int64_t length, int16_t deliveries, int32_t limit) {
+  if (!is_poison_suspect(deliveries, limit)) return length;
   if (deliveries >= limit - 1) return 1;
   return std::max<int64_t>(1, length >> std::min(deliveries - std::max(2, (limit + 1) / 2) + 1, 62));
 }

@@ -6,40 +6,40 @@
 
 namespace moldau::share {
 
-bool KeyOrder::enter(uint64_t key, int64_t offset) {
+bool KeyOrder::enqueue(uint64_t key, int64_t offset) {
   Queue& queue = keys_[key];
   MOLDAU_ASSERT(queue.offsets.empty() || queue.offsets.back() < offset);
   queue.offsets.push_back(offset);
   ++records_;
-  return queue.offsets.size() - queue.gone == 1;
+  return queue.offsets.size() - queue.head == 1;
 }
 
-void KeyOrder::leave(uint64_t key, int64_t offset) {
+void KeyOrder::remove(uint64_t key, int64_t offset) {
   const auto found = keys_.find(key);
   if (found == keys_.end()) return;
-  auto& [offsets, gone] = found->second;
-  const auto first = offsets.begin() + static_cast<std::ptrdiff_t>(gone);
+  auto& [offsets, head] = found->second;
+  const auto first = offsets.begin() + static_cast<std::ptrdiff_t>(head);
   const auto at = std::lower_bound(first, offsets.end(), offset);
   if (at == offsets.end() || *at != offset) return;
   --records_;
   std::move_backward(first, at, at + 1);
-  if (++gone == offsets.size()) {
+  if (++head == offsets.size()) {
     keys_.erase(found);
-  } else if (gone > 16 && gone > offsets.size() / 2) {
-    offsets.erase(offsets.begin(), offsets.begin() + static_cast<std::ptrdiff_t>(gone));
+  } else if (head > 16 && head > offsets.size() / 2) {
+    offsets.erase(offsets.begin(), offsets.begin() + static_cast<std::ptrdiff_t>(head));
     offsets.shrink_to_fit();
-    gone = 0;
+    head = 0;
   }
 }
 
-std::span<const int64_t> KeyOrder::of(uint64_t key) const {
+std::span<const int64_t> KeyOrder::offsets_of(uint64_t key) const {
   const auto found = keys_.find(key);
   return found == keys_.end() ? std::span<const int64_t>()
-                              : std::span(found->second.offsets).subspan(found->second.gone);
+                              : std::span(found->second.offsets).subspan(found->second.head);
 }
 
 bool KeyOrder::is_first(uint64_t key, int64_t offset) const {
-  const std::span<const int64_t> offsets = of(key);
+  const std::span<const int64_t> offsets = offsets_of(key);
   return !offsets.empty() && offsets.front() == offset;
 }
 

@@ -13,21 +13,21 @@ namespace moldau::share {
 class KeyOrder {
  public:
   // Appends a record to its key's queue. Returns whether it is at the head.
-  bool enter(uint64_t key, int64_t offset);
+  bool enqueue(uint64_t key, int64_t offset);
   // Removes a record that is complete or no longer in the log.
-  void leave(uint64_t key, int64_t offset);
+  void remove(uint64_t key, int64_t offset);
 
   // The key's offsets, in ascending order.
-  [[nodiscard]] std::span<const int64_t> of(uint64_t key) const;
+  [[nodiscard]] std::span<const int64_t> offsets_of(uint64_t key) const;
   [[nodiscard]] bool is_busy(uint64_t key) const { return keys_.contains(key); }
   [[nodiscard]] bool is_first(uint64_t key, int64_t offset) const;
   // The number of records blocked by an earlier record with the same key.
-  [[nodiscard]] int64_t waiting() const { return records_ - static_cast<int64_t>(keys_.size()); }
+  [[nodiscard]] int64_t blocked_count() const { return records_ - static_cast<int64_t>(keys_.size()); }
 
  private:
   struct Queue {
     std::vector<int64_t> offsets;
-    size_t gone = 0;  // index of the first live offset
+    size_t head = 0;  // index of the first live offset
   };
   std::unordered_map<uint64_t, Queue> keys_;
   int64_t records_ = 0;

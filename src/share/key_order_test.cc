@@ -15,14 +15,14 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-enum Answer : int8_t { accepts = 1, releases = 2, rejects = 3 };
+enum AckType : int8_t { ack_accept = 1, ack_release = 2, ack_reject = 3 };
 
 uint64_t hash_of(int key) { return key == 0 ? 0 : no_key + static_cast<uint64_t>(key); }
 
 // A share-partition with persisted state, over a log with the given keys in batches of five. A key of -1 marks a
 // missing record.
-struct Ordered {
-  explicit Ordered(std::vector<int> record_keys) : keys(std::move(record_keys)) { limits.in_key_order = true; }
+struct KeyOrderWorld {
+  explicit KeyOrderWorld(std::vector<int> record_keys) : keys(std::move(record_keys)) { limits.in_key_order = true; }
 
   [[nodiscard]] std::vector<ReadBatch> read(int64_t from) const {
     std::vector<ReadBatch> batches;
@@ -37,51 +37,51 @@ struct Ordered {
     return batches;
   }
   // Returns the acquired offsets.
-  std::vector<int64_t> fetch(const std::string& member, int32_t most = 500) {
+  std::vector<int64_t> fetch(const std::string& member, int32_t max_records = 500) {
     std::vector<AcquiredRange> acquired;
     const auto holder = std::make_shared<const Holder>(Holder{member, 1});
-    const Wish wish{.max_records = most};
-    int64_t least = 0;
+    const AcquireOptions options{.max_records = max_records};
+    int64_t min_offset = 0;
     while (true) {
-      partition.forget_before(log_start);
-      const auto from = partition.next_offset(limits, least);
+      partition.advance_log_start(log_start);
+      const auto from = partition.next_offset(limits, min_offset);
       if (!from) break;
       const std::vector<ReadBatch> batches = read(*from);
       if (batches.empty()) break;
-      if (!partition.acquire_in_order(holder, *from, batches, wish, limits, now_ms, acquired)) break;
-      least = acquired.empty() ? 0 : batches.back().last_offset + 1;
+      if (!partition.acquire_in_order(holder, *from, batches, options, limits, now_ms, acquired)) break;
+      min_offset = acquired.empty() ? 0 : batches.back().last_offset + 1;
     }
     std::vector<int64_t> offsets;
     for (const AcquiredRange& range : acquired)
       for (int64_t at = range.first_offset; at <= range.last_offset; ++at) offsets.push_back(at);
     return offsets;
   }
-  [[nodiscard]] bool acknowledge(const std::string& member, int64_t offset, Answer answer) {
-    const int8_t type = answer;
-    const Acknowledgement one{offset, offset, {&type, 1}};
-    return partition.acknowledge(member, {&one, 1}, limits, now_ms).has_value();
+  [[nodiscard]] bool acknowledge(const std::string& member, int64_t offset, AckType ack_type) {
+    const int8_t type = ack_type;
+    const Acknowledgement acknowledgement{offset, offset, {&type, 1}};
+    return partition.acknowledge(member, {&acknowledgement, 1}, limits, now_ms).has_value();
   }
   // Fetches and accepts records until none remain, and returns their offsets.
   std::vector<int64_t> accept_all() {
     std::vector<int64_t> accepted;
-    for (int fruitless = 0; fruitless < 2; store()) {  // a fetch may merely discover a deleted record
-      const std::vector<int64_t> got = fetch("z");
-      fruitless = got.empty() ? fruitless + 1 : 0;
-      for (const int64_t offset : got) EXPECT_TRUE(acknowledge("z", offset, accepts));
-      accepted.insert(accepted.end(), got.begin(), got.end());
+    for (int empty_fetches = 0; empty_fetches < 2; store()) {  // a fetch may merely discover a deleted record
+      const std::vector<int64_t> fetched = fetch("z");
+      empty_fetches = fetched.empty() ? empty_fetches + 1 : 0;
+      for (const int64_t offset : fetched) EXPECT_TRUE(acknowledge("z", offset, ack_accept));
+      accepted.insert(accepted.end(), fetched.begin(), fetched.end());
     }
     return accepted;
   }
   // Returns whether all changes were persisted. A failed write may or may not have reached the coordinator.
-  bool store(bool succeeds = true, bool arrives = true) {
+  bool store(bool succeeds = true, bool reaches_coordinator = true) {
     while (auto write = partition.take_write()) {
       if (!stores_keys)
         for (StateBatch& batch : write->batches) batch.key = unknown_key;
-      if (succeeds || arrives)
+      if (succeeds || reaches_coordinator)
         apply(stored, {.start_offset = write->start_offset,
                        .delivery_complete_count = write->delivery_complete_count,
                        .batches = write->batches});
-      partition.written(succeeds, now_ms);
+      partition.complete_write(succeeds, now_ms);
       if (!succeeds) return false;
     }
     return true;
@@ -109,12 +109,12 @@ struct Ordered {
   }
   void restart() {
     partition = SharePartition(stored);
-    partition.forget_before(log_start);
+    partition.advance_log_start(log_start);
   }
   void remove_before(int64_t offset) {
     log_start = offset;
     std::fill_n(keys.begin(), offset, -1);
-    partition.forget_before(offset);
+    partition.advance_log_start(offset);
   }
 
   std::vector<int> keys;
@@ -132,14 +132,14 @@ struct Ordered {
 
 // Until a new leader has recovered the keys, it cannot distinguish blocked records from complete records.
 TEST(KeyOrder, new_leader_corrects_the_delivery_complete_count) {
-  Ordered world({1, 1, 1, 1, 0, 0});
+  KeyOrderWorld world({1, 1, 1, 1, 0, 0});
   world.limits.has_dead_letters = true;
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 4, 5));
-  EXPECT_TRUE(world.acknowledge("a", 4, rejects));
-  EXPECT_TRUE(world.acknowledge("a", 5, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 4, ack_reject));
+  EXPECT_TRUE(world.acknowledge("a", 5, ack_accept));
   world.store();
   world.restart();
-  world.partition.dead_lettered(4, 4);
+  world.partition.mark_dead_lettered(4, 4);
   world.store();
   EXPECT_THAT(world.fetch("a"), ElementsAre(0));
   world.store();
@@ -147,26 +147,26 @@ TEST(KeyOrder, new_leader_corrects_the_delivery_complete_count) {
 }
 
 TEST(KeyOrder, delivers_one_record_per_key_at_a_time) {
-  Ordered world({1, 2, 1, 3, 1, 2});
+  KeyOrderWorld world({1, 2, 1, 3, 1, 2});
   EXPECT_THAT(world.fetch("a", 2), ElementsAre(0, 1));
   EXPECT_THAT(world.fetch("b"), ElementsAre(3));
-  EXPECT_TRUE(world.acknowledge("a", 0, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 0, ack_accept));
   EXPECT_THAT(world.fetch("b"), IsEmpty()) << "the acknowledgement is not persisted yet";
   world.store();
   EXPECT_THAT(world.fetch("b"), ElementsAre(2));
-  EXPECT_TRUE(world.acknowledge("a", 1, rejects));
-  EXPECT_TRUE(world.acknowledge("b", 2, releases));
+  EXPECT_TRUE(world.acknowledge("a", 1, ack_reject));
+  EXPECT_TRUE(world.acknowledge("b", 2, ack_release));
   world.store();
   EXPECT_THAT(world.fetch("a"), ElementsAre(2, 5))
       << "a released record is redelivered before later records with its key";
 }
 
 TEST(KeyOrder, retry_backoff_blocks_the_key) {
-  Ordered world({1, 2, 1, 2});
-  world.limits.retry_ms = world.limits.retry_max_ms = 1'000;
+  KeyOrderWorld world({1, 2, 1, 2});
+  world.limits.retry_backoff_ms = world.limits.retry_backoff_max_ms = 1'000;
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
-  EXPECT_TRUE(world.acknowledge("a", 0, releases));
-  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 0, ack_release));
+  EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
   world.store();
   EXPECT_THAT(world.fetch("a"), ElementsAre(3));
   world.partition.tick(world.limits, world.now_ms + 1'000);
@@ -174,7 +174,7 @@ TEST(KeyOrder, retry_backoff_blocks_the_key) {
 }
 
 TEST(KeyOrder, records_without_a_key_are_unordered) {
-  Ordered world({0, 1, 0, 1, 0});
+  KeyOrderWorld world({0, 1, 0, 1, 0});
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1, 2, 4));
 }
 
@@ -185,15 +185,15 @@ TEST(KeyOrder, stuck_key_does_not_block_other_keys) {
     keys.push_back(7);
     keys.push_back(1'000 + i);
   }
-  Ordered world(std::move(keys));
-  world.limits.locks = 100;
+  KeyOrderWorld world(std::move(keys));
+  world.limits.max_record_locks = 100;
   EXPECT_THAT(world.fetch("stuck", 1), ElementsAre(0));
   size_t delivered = 0;
   while (true) {
-    const std::vector<int64_t> got = world.fetch("b", 50);
-    if (got.empty()) break;
-    delivered += got.size();
-    for (const int64_t offset : got) ASSERT_TRUE(world.acknowledge("b", offset, accepts));
+    const std::vector<int64_t> fetched = world.fetch("b", 50);
+    if (fetched.empty()) break;
+    delivered += fetched.size();
+    for (const int64_t offset : fetched) ASSERT_TRUE(world.acknowledge("b", offset, ack_accept));
     world.store();
     ASSERT_LE(world.stored.batches.size(), 3u);
   }
@@ -202,17 +202,17 @@ TEST(KeyOrder, stuck_key_does_not_block_other_keys) {
   EXPECT_EQ(world.stored.delivery_complete_count, 100'000);
   world.restart();
   EXPECT_THAT(world.fetch("c"), ElementsAre(0)) << "accepted records are complete, and the rest are blocked";
-  ASSERT_TRUE(world.acknowledge("c", 0, accepts));
+  ASSERT_TRUE(world.acknowledge("c", 0, ack_accept));
   world.store();
   EXPECT_THAT(world.fetch("c"), ElementsAre(2));
 }
 
 TEST(KeyOrder, deleted_record_no_longer_blocks_its_key) {
   for (const bool restarts : {false, true}) {
-    Ordered world({1, 2, 3, 1, 2, 3, 1, 2, 3});
+    KeyOrderWorld world({1, 2, 3, 1, 2, 3, 1, 2, 3});
     EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1, 2));
-    EXPECT_TRUE(world.acknowledge("a", 2, accepts));
-    EXPECT_TRUE(world.acknowledge("a", 1, releases));
+    EXPECT_TRUE(world.acknowledge("a", 2, ack_accept));
+    EXPECT_TRUE(world.acknowledge("a", 1, ack_release));
     world.store();
     EXPECT_THAT(world.fetch("a", 1), ElementsAre(1));
     if (restarts) world.restart();
@@ -229,10 +229,10 @@ TEST(KeyOrder, accepted_records_are_not_redelivered_after_an_earlier_record_is_d
   for (const int first_key : {1, 0}) {
     for (const bool is_compacted : {false, true}) {
       for (const bool fetches_between : {false, true}) {
-        Ordered world({first_key, 2, 1, 3, 1});
+        KeyOrderWorld world({first_key, 2, 1, 3, 1});
         (void)world.fetch("a");
-        EXPECT_TRUE(world.acknowledge("a", 1, accepts));
-        EXPECT_TRUE(world.acknowledge("a", 3, accepts));
+        EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
+        EXPECT_TRUE(world.acknowledge("a", 3, ack_accept));
         world.store();
         world.restart();
         world.keys[0] = -1;
@@ -247,11 +247,11 @@ TEST(KeyOrder, accepted_records_are_not_redelivered_after_an_earlier_record_is_d
 }
 
 TEST(KeyOrder, persists_keys_again_after_a_failed_write) {
-  Ordered world({1, 2});
+  KeyOrderWorld world({1, 2});
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
-  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
   EXPECT_FALSE(world.store(false, false));
-  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
   world.store();
   world.keys[0] = -1;
   world.restart();
@@ -263,18 +263,18 @@ TEST(KeyOrder, persists_keys_again_after_a_failed_write) {
 TEST(KeyOrder, loses_no_record_on_leader_change_after_a_deletion) {
   for (const bool is_compacted : {false, true}) {
     for (const bool fails_first : {false, true}) {
-      Ordered world({1, 2, 1, 2, 1});
+      KeyOrderWorld world({1, 2, 1, 2, 1});
       world.stores_keys = false;
       EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
-      EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+      EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
       world.store();
       world.restart();
       world.keys[0] = -1;
-      if (!is_compacted) world.partition.forget_before(1);
+      if (!is_compacted) world.partition.advance_log_start(1);
       EXPECT_THAT(world.fetch("b"), ElementsAre(1, 2));
       if (fails_first) {
         world.store(false, false);
-        EXPECT_TRUE(world.acknowledge("b", 1, releases));
+        EXPECT_TRUE(world.acknowledge("b", 1, ack_release));
       }
       world.store();
       world.restart();
@@ -284,12 +284,12 @@ TEST(KeyOrder, loses_no_record_on_leader_change_after_a_deletion) {
 }
 
 TEST(KeyOrder, retries_persisting_the_next_record_of_a_key) {
-  Ordered world({1, 1});
+  KeyOrderWorld world({1, 1});
   EXPECT_THAT(world.fetch("a", 1), ElementsAre(0));
-  EXPECT_TRUE(world.acknowledge("a", 0, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 0, ack_accept));
   ASSERT_TRUE(world.partition.take_write());
   EXPECT_THAT(world.fetch("a"), IsEmpty());
-  world.partition.written(true, world.now_ms);
+  world.partition.complete_write(true, world.now_ms);
   EXPECT_FALSE(world.store(false, false));
   EXPECT_EQ(world.partition.next_deadline(), world.now_ms + 1'000);
   world.partition.tick(world.limits, world.now_ms + 1'000);
@@ -298,36 +298,36 @@ TEST(KeyOrder, retries_persisting_the_next_record_of_a_key) {
 }
 
 TEST(KeyOrder, skips_no_record_if_capacity_frees_up_during_a_scan) {
-  Ordered world({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
-  world.limits.locks = 2;
+  KeyOrderWorld world({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
+  world.limits.max_record_locks = 2;
   EXPECT_THAT(world.fetch("a", 1), ElementsAre(0));
   const auto holder = std::make_shared<const Holder>(Holder{"b", 1});
   std::vector<AcquiredRange> acquired;
   const std::vector<ReadBatch> batches = world.read(1);
   EXPECT_TRUE(world.partition.acquire_in_order(holder, 1, {batches.data(), 1}, {}, world.limits, 0, acquired));
   EXPECT_THAT(acquired, ElementsAre(AcquiredRange{1, 1, 1}));
-  EXPECT_TRUE(world.acknowledge("a", 0, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 0, ack_accept));
   world.store();
   EXPECT_EQ(world.partition.next_offset(world.limits, 5), std::nullopt);
   EXPECT_EQ(world.partition.next_offset(world.limits), 2);
 }
 
 TEST(KeyOrder, can_be_turned_on_and_off_while_records_are_in_flight) {
-  Ordered world({1, 1, 2, 1, 2, 2});
+  KeyOrderWorld world({1, 1, 2, 1, 2, 2});
   world.limits.in_key_order = false;
   const std::vector<ReadBatch> first{{.first_offset = 0, .last_offset = 1, .records = {}}};
   ASSERT_EQ(world.partition.acquire(std::make_shared<const Holder>(Holder{"a", 1}), first, {}, world.limits, 0).size(),
             1u);
   world.limits.in_key_order = true;
   EXPECT_THAT(world.fetch("b"), ElementsAre(2));
-  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  EXPECT_TRUE(world.acknowledge("a", 1, ack_accept));
   world.store();
   world.restart();
   EXPECT_THAT(world.fetch("b"), ElementsAre(0, 2));
   world.limits.in_key_order = false;
   EXPECT_THAT(world.fetch("c"), IsEmpty()) << "blocked records keep their order";
-  EXPECT_TRUE(world.acknowledge("b", 0, accepts));
-  EXPECT_TRUE(world.acknowledge("b", 2, accepts));
+  EXPECT_TRUE(world.acknowledge("b", 0, ack_accept));
+  EXPECT_TRUE(world.acknowledge("b", 2, ack_accept));
   world.store();
   EXPECT_THAT(world.fetch("c"), ElementsAre(3, 4));
 }
@@ -339,21 +339,21 @@ TEST(KeyOrder, holds_under_random_faults) {
   for (unsigned seed = 0; seed < static_cast<unsigned>(rounds_for_test(100)); ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937 random(seed);
-    const auto pick = [&random](int below) { return static_cast<int>(random() % static_cast<unsigned>(below)); };
+    const auto pick = [&random](int bound) { return static_cast<int>(random() % static_cast<unsigned>(bound)); };
     std::vector<int> keys;
-    const int different = 1 + pick(30);
-    for (int i = 0; i < records; ++i) keys.push_back(pick(12) == 0 ? -1 : pick(different));
-    Ordered world(keys);
-    world.limits.locks = 1 + pick(30);
+    const int distinct_keys = 1 + pick(30);
+    for (int i = 0; i < records; ++i) keys.push_back(pick(12) == 0 ? -1 : pick(distinct_keys));
+    KeyOrderWorld world(keys);
+    world.limits.max_record_locks = 1 + pick(30);
     world.limits.has_dead_letters = pick(2) == 0;
     const bool removes = seed % 2 == 1;
     world.stores_keys = seed % 8 < 6;
-    const bool may_repeat = removes && !world.stores_keys;
+    const bool may_redeliver = removes && !world.stores_keys;
     std::map<int64_t, std::string> holders;
     std::set<int64_t> done;
-    std::map<int64_t, std::string> ending;  // acknowledged, but not persisted
-    std::set<int64_t> ended;                // all offsets whose completion may have been persisted
-    const auto tries = [&world](int64_t offset) {
+    std::map<int64_t, std::string> completing;  // acknowledged, but not persisted
+    std::set<int64_t> maybe_completed;          // all offsets whose completion may have been persisted
+    const auto delivery_count_at = [&world](int64_t offset) {
       for (const StateBatch& run : world.partition.runs())
         if (run.first_offset <= offset && offset <= run.last_offset) return int{run.delivery_count};
       return 0;
@@ -366,7 +366,7 @@ TEST(KeyOrder, holds_under_random_faults) {
         case 2:
           for (const int64_t offset : world.fetch(id, 1 + pick(20))) {
             ASSERT_FALSE(holders.contains(offset)) << offset;
-            ASSERT_TRUE(may_repeat || !done.contains(offset)) << offset << " was redelivered";
+            ASSERT_TRUE(may_redeliver || !done.contains(offset)) << offset << " was redelivered";
             const int key = world.keys[static_cast<size_t>(offset)];
             ASSERT_NE(key, -1);
             holders[offset] = id;
@@ -381,9 +381,9 @@ TEST(KeyOrder, holds_under_random_faults) {
         case 5: {
           if (holders.empty()) break;
           const auto [offset, holder] = *std::next(holders.begin(), pick(static_cast<int>(holders.size())));
-          const Answer answer = pick(4) != 0 ? accepts : pick(4) != 0 ? releases : rejects;
-          ASSERT_TRUE(world.acknowledge(holder, offset, answer)) << offset;
-          if (answer != releases || tries(offset) >= 5) ending.emplace(offset, holder);
+          const AckType ack_type = pick(4) != 0 ? ack_accept : pick(4) != 0 ? ack_release : ack_reject;
+          ASSERT_TRUE(world.acknowledge(holder, offset, ack_type)) << offset;
+          if (ack_type != ack_release || delivery_count_at(offset) >= 5) completing.emplace(offset, holder);
           holders.erase(offset);
           break;
         }
@@ -391,7 +391,7 @@ TEST(KeyOrder, holds_under_random_faults) {
           if (pick(5) != 0) break;
           world.now_ms += 31'000;
           for (const auto& [offset, holder] : holders)
-            if (tries(offset) >= 5) ending.emplace(offset, holder);
+            if (delivery_count_at(offset) >= 5) completing.emplace(offset, holder);
           holders.clear();
           world.partition.tick(world.limits, world.now_ms);
           break;
@@ -400,32 +400,33 @@ TEST(KeyOrder, holds_under_random_faults) {
           for (int64_t offset = 0; offset < records; ++offset) {
             if (world.keys[static_cast<size_t>(offset)] == -1) continue;
             const bool is_done = world.is_stored_as_done(offset);
-            ASSERT_TRUE(is_done || may_repeat || !done.contains(offset)) << offset << " would be redelivered";
-            ASSERT_TRUE(!is_done || ended.contains(offset)) << offset << " would be lost";
+            ASSERT_TRUE(is_done || may_redeliver || !done.contains(offset)) << offset << " would be redelivered";
+            ASSERT_TRUE(!is_done || maybe_completed.contains(offset)) << offset << " would be lost";
             if (is_done) done.insert(offset);
           }
           world.restart();
           holders.clear();
-          ending.clear();
+          completing.clear();
           break;
         default:
           if (pick(3) != 0) break;
-          for (const auto& [offset, holder] : ending) ended.insert(offset);
+          for (const auto& [offset, holder] : completing) maybe_completed.insert(offset);
           if (world.store(pick(5) != 0, pick(3) != 0))
-            for (const auto& [offset, holder] : ending) done.insert(offset);
+            for (const auto& [offset, holder] : completing) done.insert(offset);
           else
-            holders.merge(ending);  // their locks are restored
-          ending.clear();
+            holders.merge(completing);  // their locks are restored
+          completing.clear();
           break;
       }
-      for (const StateBatch& letter : world.partition.dead_letters())
-        if (pick(3) == 0) world.partition.dead_lettered(letter.first_offset, letter.last_offset);
+      for (const StateBatch& dead_letter : world.partition.dead_letters())
+        if (pick(3) == 0) world.partition.mark_dead_lettered(dead_letter.first_offset, dead_letter.last_offset);
       if (removes && pick(50) == 0) world.keys[static_cast<size_t>(pick(records))] = -1;
       if (removes && pick(100) == 0) world.remove_before(std::min<int64_t>(world.log_start + pick(10), records));
     }
     EXPECT_EQ(world.partition.start_offset(), records);
     for (int64_t offset = 0; offset < records; ++offset)
-      EXPECT_TRUE(world.keys[static_cast<size_t>(offset)] == -1 || ended.contains(offset)) << offset << " was lost";
+      EXPECT_TRUE(world.keys[static_cast<size_t>(offset)] == -1 || maybe_completed.contains(offset))
+          << offset << " was lost";
   }
 }
 

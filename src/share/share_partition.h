@@ -42,19 +42,19 @@ using WriteId = uint64_t;  // sequential; 0 means none
 
 // The group's configs, with Kafka's defaults.
 struct Limits {
-  int32_t delivery_count = 5;     // share.delivery.count.limit
-  int32_t lock_ms = 30'000;       // share.record.lock.duration.ms
-  int32_t locks = 2'000;          // share.partition.max.record.locks
-  bool may_renew = true;          // share.renew.acknowledge.enable
-  bool has_dead_letters = false;  // errors.deadletterqueue.topic.name is set
-  bool in_key_order = false;      // moldau.share.order=key
-  int64_t retry_ms = 0;           // moldau.share.retry.backoff.ms
-  int64_t retry_max_ms = 0;       // moldau.share.retry.backoff.max.ms
+  int32_t max_delivery_count = 5;     // share.delivery.count.limit
+  int32_t lock_duration_ms = 30'000;  // share.record.lock.duration.ms
+  int32_t max_record_locks = 2'000;   // share.partition.max.record.locks
+  bool may_renew = true;              // share.renew.acknowledge.enable
+  bool has_dead_letters = false;      // errors.deadletterqueue.topic.name is set
+  bool in_key_order = false;          // moldau.share.order=key
+  int64_t retry_backoff_ms = 0;       // moldau.share.retry.backoff.ms
+  int64_t retry_backoff_max_ms = 0;   // moldau.share.retry.backoff.max.ms
 
   // The redelivery backoff after `deliveries` failed deliveries.
-  [[nodiscard]] int64_t pause_ms(int16_t deliveries) const {
+  [[nodiscard]] int64_t backoff_ms(int16_t deliveries) const {
     const int doublings = std::clamp(deliveries - 1, 0, 30);
-    return retry_ms > retry_max_ms >> doublings ? retry_max_ms : retry_ms << doublings;
+    return retry_backoff_ms > retry_backoff_max_ms >> doublings ? retry_backoff_max_ms : retry_backoff_ms << doublings;
   }
 };
 
@@ -74,7 +74,7 @@ struct ReadBatch {
 };
 
 // The acquisition parameters of a ShareFetch.
-struct Wish {
+struct AcquireOptions {
   int32_t max_records = 500;
   int32_t batch_size = 500;  // preferred number of records per acquired range
   bool is_strict = false;    // never exceed `max_records`, even mid-batch (share.acquire.mode)
@@ -93,7 +93,7 @@ struct Acknowledgement {
   std::span<const int8_t> types;
 };
 
-struct Refusal {
+struct ShareError {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   std::string message;
 };
@@ -107,22 +107,23 @@ class SharePartition {
   [[nodiscard]] bool needs_keys(const Limits& limits) const;
   // The first offset at or above `min_offset` that is acquirable or whose key is still unknown. Null if the group has
   // reached its in-flight limit.
-  [[nodiscard]] std::optional<int64_t> next_offset(const Limits& limits, int64_t least = 0) const;
+  [[nodiscard]] std::optional<int64_t> next_offset(const Limits& limits, int64_t min_offset = 0) const;
   // Archives the offsets missing from `batches`, which were read starting at `from`. Those records were compacted away
   // and can no longer be delivered.
   void skip_missing(int64_t from, std::span<const ReadBatch> batches);
   // Acquires records from `batches`, which were read starting at next_offset(), for a member.
   [[nodiscard]] std::vector<AcquiredRange> acquire(const HolderPtr& holder, std::span<const ReadBatch> batches,
-                                                   const Wish& wish, const Limits& limits, int64_t now_ms);
+                                                   const AcquireOptions& options, const Limits& limits, int64_t now_ms);
   // Like acquire(), for use when needs_keys() is true. `batches` were read starting at `from`, the result of
   // next_offset(). Appends to `acquired` and returns whether the member can acquire more.
   [[nodiscard]] bool acquire_in_order(const HolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
-                                      const Wish& wish, const Limits& limits, int64_t now_ms,
+                                      const AcquireOptions& options, const Limits& limits, int64_t now_ms,
                                       std::vector<AcquiredRange>& acquired);
   // Applies all acknowledgements or none. Returns the write that must succeed for them to take effect, or 0 if no write
   // is needed.
-  [[nodiscard]] result<WriteId, Refusal> acknowledge(std::string_view member, std::span<const Acknowledgement> batches,
-                                                     const Limits& limits, int64_t now_ms);
+  [[nodiscard]] result<WriteId, ShareError> acknowledge(std::string_view member,
+                                                        std::span<const Acknowledgement> batches, const Limits& limits,
+                                                        int64_t now_ms);
   // Releases the acquisition locks of a member.
   void release_member(std::string_view member, const Limits& limits);
   // Releases the locks of a connection. If `was_sent` is false, the member never received the records, and the delivery
@@ -138,34 +139,34 @@ class SharePartition {
   };
   [[nodiscard]] std::optional<Write> take_write();
   // Completes the in-flight write. On failure, its changes are rolled back, and lock expirations are retried later.
-  void written(bool is_stored, int64_t now_ms);
+  void complete_write(bool is_persisted, int64_t now_ms);
 
   // Records to write to the dead-letter topic. They stay in flight until mark_dead_lettered() is called.
   [[nodiscard]] std::vector<StateBatch> dead_letters() const;
-  void dead_lettered(int64_t first_offset, int64_t last_offset);
+  void mark_dead_lettered(int64_t first_offset, int64_t last_offset);
 
   // Drops the records below a new log start offset. Returns whether start_offset() advanced, which it does not until
   // all keys are recovered.
-  bool forget_before(int64_t log_start_offset);
+  bool advance_log_start(int64_t log_start_offset);
 
   // When to call tick() next; null if no lock, backoff or write retry is pending.
-  [[nodiscard]] std::optional<int64_t> next_deadline() const { return next_lock_end_ms_; }
+  [[nodiscard]] std::optional<int64_t> next_deadline() const { return next_deadline_ms_; }
   // Expires locks and backoffs.
   void tick(const Limits& limits, int64_t now_ms);
   // Call after loading. Restarts the backoff of previously delivered records, because backoffs are not persisted. After
   // a reload on the same leader, `previous` supplies the remaining backoffs.
-  void pause(const Limits& limits, int64_t now_ms, const SharePartition* before);
+  void restore_backoffs(const Limits& limits, int64_t now_ms, const SharePartition* previous);
 
   [[nodiscard]] int64_t start_offset() const { return start_; }
   [[nodiscard]] int64_t end_offset() const { return end_; }
   // Records that are acquired, awaiting redelivery, blocked by their key, or pending a dead-letter write.
-  [[nodiscard]] int64_t in_flight() const { return held() + keys_.waiting(); }
+  [[nodiscard]] int64_t in_flight() const { return incomplete_count() + keys_.blocked_count(); }
   // The in-flight records that are blocked by earlier records with the same key.
-  [[nodiscard]] int64_t waiting_for_key() const { return keys_.waiting(); }
+  [[nodiscard]] int64_t waiting_for_key() const { return keys_.blocked_count(); }
   // The other in-flight records, as up to `max_ranges` ascending ranges.
-  [[nodiscard]] std::vector<InFlightRange> in_flight_ranges(size_t most) const;
+  [[nodiscard]] std::vector<InFlightRange> in_flight_ranges(size_t max_ranges) const;
   // Whether all changes are persisted and no record is acquired, so that the state can safely be reloaded.
-  [[nodiscard]] bool is_at_rest() const;
+  [[nodiscard]] bool is_quiescent() const;
   // The state of each run, for tests and tools.
   [[nodiscard]] std::vector<StateBatch> runs() const;
 
@@ -177,12 +178,12 @@ class SharePartition {
     int64_t first_length = 0;     // size of the range of the first delivery; 0 if unknown
     HolderPtr holder;             // while acquired
     int64_t locked_until_ms = 0;  // lock expiry if acquired; backoff expiry, or 0, if available
-    int64_t pause_ms = 0;         // starts when `write` completes
+    int64_t backoff_ms = 0;       // starts when `write` completes
     WriteId write = 0;            // the write that makes `next` the state; 0 if none is pending
     RecordState next = RecordState::available;
     uint64_t key = 0;                   // set for a single-record run that is in `keys_`
     uint64_t stored_key = unknown_key;  // as loaded or last written
-    bool is_unsure = false;             // a failed write may have persisted the record as complete
+    bool is_in_doubt = false;           // a failed write may have persisted the record as complete
   };
   using Runs = std::map<int64_t, Run>;  // by first offset; without gaps
 
@@ -190,46 +191,46 @@ class SharePartition {
   [[nodiscard]] Runs::iterator isolate(int64_t offset);
   [[nodiscard]] Runs::const_iterator run_of(int64_t offset) const;
   [[nodiscard]] bool is_ready(const Runs::value_type& run) const;
-  [[nodiscard]] int64_t held() const { return end_ - start_ - done_; }
-  [[nodiscard]] int64_t room(const Limits& limits) const;
-  void count_pausing();
-  [[nodiscard]] static bool may_end(const Run& run);
-  void settle();
-  void change(Runs::iterator run, RecordState next);
+  [[nodiscard]] int64_t incomplete_count() const { return end_ - start_ - completed_; }
+  [[nodiscard]] int64_t remaining_capacity(const Limits& limits) const;
+  void recount_backoffs();
+  [[nodiscard]] static bool may_be_complete(const Run& run);
+  void compact_runs();
+  void transition(Runs::iterator run, RecordState next);
   void finish(Runs::iterator run, RecordState next);
-  void give_back(Runs::iterator run, const Limits& limits);
-  void give_up(Runs::iterator run, const Limits& limits);
+  void release_run(Runs::iterator run, const Limits& limits);
+  void archive_run(Runs::iterator run, const Limits& limits);
   template <class Predicate>
-  void give_back_if(const Limits& limits, Predicate predicate);
+  void release_runs_if(const Limits& limits, Predicate predicate);
   void lock(Run& run, const HolderPtr& holder, const Limits& limits, int64_t now_ms);
   void skip(int64_t first, int64_t last);
 
   // Key-ordered delivery.
-  [[nodiscard]] Runs::iterator examine(const ReadRecord& record, const Limits& limits);
-  void leave_out(int64_t first, int64_t last);
+  [[nodiscard]] Runs::iterator scan_record(const ReadRecord& record, const Limits& limits);
+  void skip_undeliverable(int64_t first, int64_t last);
   void append_by_key(int64_t first, int64_t last);
-  [[nodiscard]] int64_t learning_end() const;
-  void stop_learning();
+  [[nodiscard]] int64_t key_recovery_end() const;
+  void abort_key_recovery();
   [[nodiscard]] uint64_t key_to_store(const Run& run) const;
-  void bring_forward(uint64_t key, int64_t offset);
-  void bring_next_forward(uint64_t key);
+  void promote(uint64_t key, int64_t offset);
+  void promote_next(uint64_t key);
 
   int64_t start_;
   int64_t end_;
-  int64_t done_ = 0;  // records in a final state, persisted or not
+  int64_t completed_ = 0;  // records in a final state, persisted or not
   Runs runs_;
-  int64_t pausing_ = 0;  // records in retry backoff
+  int64_t in_backoff_ = 0;  // records in retry backoff
   KeyOrder keys_;
-  int64_t examined_;  // all keys below this offset are known
+  int64_t scanned_end_;  // all keys below this offset are known
   WriteId next_write_ = 1;
-  WriteId writing_ = 0;
+  WriteId in_flight_write_ = 0;
   bool has_changed_ = false;
-  bool must_try_again_ = false;  // a write has failed
+  bool must_retry_ = false;  // a write has failed
   // After abort_key_recovery(), advancing the persisted start offset invalidates the persisted runs, so the same write
   // must include all runs.
   bool must_store_all_ = false;
   bool must_repeat_write_ = false;  // the in-flight write has more than a rollback undoes, so repeat it on failure
-  std::optional<int64_t> next_lock_end_ms_;  // a lower bound
+  std::optional<int64_t> next_deadline_ms_;  // a lower bound
 };
 
 }  // namespace moldau::share

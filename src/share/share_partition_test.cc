@@ -24,23 +24,23 @@ HolderPtr member(const std::string& id, uint64_t connection = 1) {
 struct World {
   explicit World(const StoredState& stored = {.start_offset = 0}) : partition(stored) {}
 
-  std::vector<AcquiredRange> fetch(const HolderPtr& holder, int32_t most = 500, int64_t log_end = 1'000,
+  std::vector<AcquiredRange> fetch(const HolderPtr& holder, int32_t max_records = 500, int64_t log_end = 1'000,
                                    bool is_strict = false) {
     const auto from = partition.next_offset(limits);
     if (!from || *from >= log_end) return {};
     std::vector<ReadBatch> batches;
     for (int64_t at = *from / 10 * 10; at < log_end; at += 10) batches.push_back({at, at + 9});
-    return partition.acquire(holder, batches, {.max_records = most, .is_strict = is_strict}, limits, now_ms);
+    return partition.acquire(holder, batches, {.max_records = max_records, .is_strict = is_strict}, limits, now_ms);
   }
   ErrorCode acknowledge(const std::string& id, int64_t first, int64_t last, std::vector<int8_t> types) {
     const Acknowledgement batch{first, last, types};
-    const auto done = partition.acknowledge(id, {&batch, 1}, limits, now_ms);
-    return done ? ErrorCode::none : done.error().error;
+    const auto outcome = partition.acknowledge(id, {&batch, 1}, limits, now_ms);
+    return outcome ? ErrorCode::none : outcome.error().error;
   }
   void store(bool succeeds = true) {
     while (const auto write = partition.take_write()) {
       last_write = *write;
-      partition.written(succeeds, now_ms);
+      partition.complete_write(succeeds, now_ms);
       if (!succeeds) return;
     }
   }
@@ -98,7 +98,7 @@ TEST(SharePartition, changes_during_a_write_are_batched_into_the_next) {
   (void)world.acknowledge("a", 0, 4, {accept});
   (void)world.acknowledge("a", 5, 9, {release});
   EXPECT_FALSE(world.partition.take_write());
-  world.partition.written(true, world.now_ms);
+  world.partition.complete_write(true, world.now_ms);
   const auto second = world.partition.take_write();
   ASSERT_TRUE(second);
   EXPECT_EQ(second->start_offset, 5);
@@ -111,8 +111,8 @@ TEST(SharePartition, archives_records_removed_by_compaction) {
   world.partition.release_member("a", world.limits);
   world.store();
   ASSERT_EQ(world.partition.next_offset(world.limits), 0);
-  const std::vector<ReadBatch> left{{10, 19}, {30, 39}, {60, 69}};
-  world.partition.skip_missing(0, left);
+  const std::vector<ReadBatch> remaining{{10, 19}, {30, 39}, {60, 69}};
+  world.partition.skip_missing(0, remaining);
   world.store();
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{10, 19, available, 1}, StateBatch{20, 29, archived, 1},
                                                   StateBatch{30, 39, available, 1}));
@@ -196,9 +196,9 @@ TEST(SharePartition, suspected_poison_records_are_delivered_in_smaller_ranges) {
   const HolderPtr reader = member("a");
   std::vector<int64_t> sizes;
   for (int attempt = 0; attempt < 5; ++attempt) {
-    const auto got = world.fetch(reader, 500, 80);
-    sizes.push_back(got.back().last_offset - got.front().first_offset + 1);
-    (void)world.acknowledge("a", got.front().first_offset, got.back().last_offset, {release});
+    const auto ranges = world.fetch(reader, 500, 80);
+    sizes.push_back(ranges.back().last_offset - ranges.front().first_offset + 1);
+    (void)world.acknowledge("a", ranges.front().first_offset, ranges.back().last_offset, {release});
     world.store();
   }
   EXPECT_THAT(sizes, ElementsAre(80, 80, 80, 40, 1));
@@ -206,13 +206,13 @@ TEST(SharePartition, suspected_poison_records_are_delivered_in_smaller_ranges) {
 
 TEST(SharePartition, suspected_poison_range_is_halved_per_delivery) {
   World world;
-  world.limits.delivery_count = 10;
+  world.limits.max_delivery_count = 10;
   const HolderPtr reader = member("a");
   std::vector<int64_t> sizes;
   for (int attempt = 0; attempt < 10; ++attempt) {
-    const auto got = world.fetch(reader, 500, 160);
-    sizes.push_back(got.back().last_offset - got.front().first_offset + 1);
-    (void)world.acknowledge("a", got.front().first_offset, got.back().last_offset, {release});
+    const auto ranges = world.fetch(reader, 500, 160);
+    sizes.push_back(ranges.back().last_offset - ranges.front().first_offset + 1);
+    (void)world.acknowledge("a", ranges.front().first_offset, ranges.back().last_offset, {release});
     world.store();
   }
   EXPECT_THAT(sizes, ElementsAre(160, 160, 160, 160, 160, 80, 40, 20, 10, 1));
@@ -227,7 +227,7 @@ TEST(SharePartition, rejected_records_stay_in_flight_until_dead_lettered) {
   world.store();
   EXPECT_THAT(world.partition.dead_letters(), ElementsAre(StateBatch{2, 2, archiving, 1}));
   EXPECT_EQ(world.partition.start_offset(), 2);
-  world.partition.dead_lettered(2, 2);
+  world.partition.mark_dead_lettered(2, 2);
   world.store();
   EXPECT_EQ(world.partition.start_offset(), 10);
   EXPECT_EQ(world.partition.in_flight(), 0);
@@ -235,7 +235,7 @@ TEST(SharePartition, rejected_records_stay_in_flight_until_dead_lettered) {
 
 TEST(SharePartition, enforces_max_record_locks) {
   World world;
-  world.limits.locks = 30;
+  world.limits.max_record_locks = 30;
   (void)world.fetch(member("a"), 25);
   EXPECT_EQ(world.partition.next_offset(world.limits), std::nullopt);
   (void)world.acknowledge("a", 10, 19, {accept});
@@ -258,12 +258,12 @@ TEST(SharePartition, drops_records_below_the_log_start_offset) {
   World world;
   (void)world.fetch(member("a"), 30);
   (void)world.acknowledge("a", 20, 24, {accept});
-  world.partition.forget_before(22);
+  world.partition.advance_log_start(22);
   EXPECT_EQ(world.acknowledge("a", 0, 19, {accept}), ErrorCode::none);
   world.store();
   EXPECT_EQ(world.partition.start_offset(), 25);
   EXPECT_EQ(world.partition.in_flight(), 5);
-  world.partition.forget_before(100);
+  world.partition.advance_log_start(100);
   EXPECT_EQ(world.partition.in_flight(), 0);
   EXPECT_EQ(world.partition.next_offset(world.limits), 100);
 }
@@ -277,14 +277,14 @@ TEST(SharePartition, skips_aborted_transactions) {
 
 TEST(SharePartition, backoff_grows_with_each_delivery) {
   World world;
-  world.limits.retry_ms = 1'000;
-  world.limits.retry_max_ms = 3'000;
-  for (const int64_t pause_ms : {1'000, 2'000, 3'000}) {
+  world.limits.retry_backoff_ms = 1'000;
+  world.limits.retry_backoff_max_ms = 3'000;
+  for (const int64_t backoff_ms : {1'000, 2'000, 3'000}) {
     EXPECT_EQ(world.fetch(member("a"), 1, 1).size(), 1u);
     EXPECT_EQ(world.acknowledge("a", 0, 0, {release}), ErrorCode::none);
     world.store();
-    EXPECT_EQ(world.partition.next_deadline(), world.now_ms + pause_ms);
-    world.now_ms += pause_ms - 1;
+    EXPECT_EQ(world.partition.next_deadline(), world.now_ms + backoff_ms);
+    world.now_ms += backoff_ms - 1;
     world.partition.tick(world.limits, world.now_ms);
     EXPECT_THAT(world.fetch(member("a"), 1, 1), IsEmpty());
     world.partition.tick(world.limits, ++world.now_ms);
@@ -294,19 +294,19 @@ TEST(SharePartition, backoff_grows_with_each_delivery) {
 
 TEST(SharePartition, backoff_restarts_after_a_restart) {
   World world({.start_offset = 0, .batches = {{0, 9, available, 2}}});
-  world.limits.retry_ms = 1'000;
-  world.limits.retry_max_ms = 60'000;
-  world.partition.pause(world.limits, world.now_ms, nullptr);
+  world.limits.retry_backoff_ms = 1'000;
+  world.limits.retry_backoff_max_ms = 60'000;
+  world.partition.restore_backoffs(world.limits, world.now_ms, nullptr);
   EXPECT_THAT(world.fetch(member("a"), 10, 20), ElementsAre(AcquiredRange{10, 19, 1}));
-  SharePartition again({.start_offset = 0, .batches = {{0, 9, available, 2}}});
-  again.pause(world.limits, world.now_ms + 500, &world.partition);
-  EXPECT_EQ(again.next_deadline(), world.now_ms + 2'000) << "a reload must keep the remaining backoff";
+  SharePartition reloaded({.start_offset = 0, .batches = {{0, 9, available, 2}}});
+  reloaded.restore_backoffs(world.limits, world.now_ms + 500, &world.partition);
+  EXPECT_EQ(reloaded.next_deadline(), world.now_ms + 2'000) << "a reload must keep the remaining backoff";
 }
 
 TEST(SharePartition, records_in_backoff_do_not_count_toward_max_record_locks) {
   World world;
-  world.limits.locks = 20;
-  world.limits.retry_ms = world.limits.retry_max_ms = 60'000;
+  world.limits.max_record_locks = 20;
+  world.limits.retry_backoff_ms = world.limits.retry_backoff_max_ms = 60'000;
   for (int64_t at = 0; at < 100; at += 20) {
     EXPECT_THAT(world.fetch(member("a"), 20), ElementsAre(AcquiredRange{at, at + 19, 1}));
     EXPECT_EQ(world.acknowledge("a", at, at + 19, {release}), ErrorCode::none);
@@ -327,9 +327,9 @@ TEST(SharePartition, unsent_delivery_is_not_counted) {
 TEST(SharePartition, delivers_every_record_under_random_faults) {
   for (unsigned seed = 0; seed < 200; ++seed) {
     std::mt19937 random(seed);
-    const auto pick = [&random](int below) { return static_cast<int>(random() % static_cast<unsigned>(below)); };
+    const auto pick = [&random](int bound) { return static_cast<int>(random() % static_cast<unsigned>(bound)); };
     World world;
-    world.limits.locks = 50;
+    world.limits.max_record_locks = 50;
     constexpr int64_t records = 200;
     std::map<int64_t, std::string> holders;
     std::map<int64_t, int> accepted;
@@ -389,7 +389,7 @@ TEST(SharePartition, delivers_every_record_under_random_faults) {
           holders.clear();
         }
         unconfirmed.clear();
-        world.partition.written(succeeds, world.now_ms);
+        world.partition.complete_write(succeeds, world.now_ms);
         if (!succeeds) world.partition.tick(world.limits, world.now_ms);
       }
     }

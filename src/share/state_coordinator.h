@@ -52,7 +52,7 @@ struct SummarizeState {
 };
 using StateRequest = std::variant<InitializeState, ReadState, WriteState, DeleteState, SummarizeState>;
 
-struct StateAnswer {
+struct StateResult {
   ErrorCode error = ErrorCode::none;
   std::string message;
   GroupState state;  // set for ReadState and SummarizeState
@@ -65,10 +65,10 @@ class StateCoordinator {
     AlarmLevel memory_alarm = AlarmLevel::none;
   };
   using Request = StateRequest;
-  using Response = StateAnswer;
+  using Response = StateResult;
   struct Reply {
     ReplyToken token = 0;
-    StateAnswer response;
+    StateResult response;
   };
   struct Append {
     AppendId id = 0;
@@ -77,8 +77,8 @@ class StateCoordinator {
   struct Output {
     std::vector<Append> appends;
     std::vector<Reply> replies;
-    std::optional<int64_t> delete_before;  // the log below this offset is redundant
-    std::vector<StateKey> with_letters;    // their leaders may be unaware of the pending dead letters
+    std::optional<int64_t> delete_before;     // the log below this offset is redundant
+    std::vector<StateKey> with_dead_letters;  // their leaders may be unaware of the pending dead letters
   };
 
   // `updates_per_snapshot`: share.coordinator.snapshot.update.records.per.snapshot. `log_end` returns the end offset of
@@ -98,7 +98,7 @@ class StateCoordinator {
   Output on_topics_deleted(const std::set<Uuid>& topics, int64_t now_ms);
 
   [[nodiscard]] std::optional<int64_t> next_deadline() const {
-    return may_have_letters_ && status_ == Status::running ? std::optional(next_look_ms_) : std::nullopt;
+    return may_have_dead_letters_ && status_ == Status::running ? std::optional(next_check_ms_) : std::nullopt;
   }
   // Checks for pending dead letters.
   [[nodiscard]] Output tick(int64_t now_ms);
@@ -110,33 +110,34 @@ class StateCoordinator {
  private:
   using States = PersistentMap<StateKey, std::shared_ptr<const GroupState>>;
   enum class Status : uint8_t { loading, running, unloaded };
-  struct Writing {
+  struct PendingAppend {
     AppendId id = 0;
-    States before;
+    States previous;
     std::vector<Reply> replies;
-    bool is_late = false;  // its commit has timed out
+    bool has_timed_out = false;  // its commit has timed out
   };
-  struct Turn;
+  struct StepContext;
 
-  void serve(Turn& turn, const InitializeState& request);
-  void serve(Turn& turn, const ReadState& request);
-  void serve(Turn& turn, const WriteState& request);
-  void serve(Turn& turn, const DeleteState& request);
-  void serve(Turn& turn, const SummarizeState& request);
+  void handle(StepContext& context, const InitializeState& request);
+  void handle(StepContext& context, const ReadState& request);
+  void handle(StepContext& context, const WriteState& request);
+  void handle(StepContext& context, const DeleteState& request);
+  void handle(StepContext& context, const SummarizeState& request);
 
-  Writing& append(Turn& turn, std::vector<StateRecord> records);
-  void update(Turn& turn, const StateKey& key, const GroupState& before, const StateUpdate& change, StateAnswer answer);
-  void put(Turn& turn, const StateKey& key, GroupState state, StateAnswer answer);
-  void reply_when_settled(Turn& turn, StateAnswer answer);
-  void rewrite_if_due(Turn& turn);
-  void continue_rewrite(Turn& turn);
-  void continue_deletion(Turn& turn);
+  PendingAppend& append(StepContext& context, std::vector<StateRecord> records);
+  void update(StepContext& context, const StateKey& key, const GroupState& previous, const StateUpdate& change,
+              StateResult response);
+  void put(StepContext& context, const StateKey& key, GroupState state, StateResult response);
+  void respond_when_committed(StepContext& context, StateResult response);
+  void rewrite_if_due(StepContext& context);
+  void continue_rewrite(StepContext& context);
+  void continue_deletion(StepContext& context);
 
   int32_t updates_per_snapshot_;
   std::function<int64_t()> log_end_;
   Status status_ = Status::loading;
   States states_;  // including the effects of in-flight appends
-  std::deque<Writing> in_flight_;
+  std::deque<PendingAppend> in_flight_;
   AppendId last_append_ = 0;
   size_t records_ = 0;  // records in the log since the last rewrite
   struct Rewrite {
@@ -151,8 +152,8 @@ class StateCoordinator {
     std::optional<StateKey> from;
     AppendId in_flight = 0;
   } deletion_;
-  bool may_have_letters_ = false;
-  int64_t next_look_ms_ = 0;
+  bool may_have_dead_letters_ = false;
+  int64_t next_check_ms_ = 0;
 };
 
 }  // namespace moldau::share

@@ -25,10 +25,10 @@ struct CoordinatorWorld {
     machine.emplace(updates, [this] { return static_cast<int64_t>(log.size()); });
     for (size_t i = deleted; i < log.size(); ++i)
       machine->replay(log[i].key, log[i].value ? std::optional<ByteView>(*log[i].value) : std::nullopt);
-    take(machine->finish_loading(0));
+    process_output(machine->finish_loading(0));
   }
-  void take(StateCoordinator::Output output) {
-    for (auto& reply : output.replies) answers[reply.token] = std::move(reply.response);
+  void process_output(StateCoordinator::Output output) {
+    for (auto& reply : output.replies) responses[reply.token] = std::move(reply.response);
     if (output.delete_before) deleted = static_cast<size_t>(*output.delete_before);
     for (auto& append : output.appends) {
       if (is_holding) {
@@ -36,20 +36,20 @@ struct CoordinatorWorld {
         continue;
       }
       for (auto& record : append.records) log.push_back(std::move(record));
-      take(machine->on_committed(append.id, 0));
+      process_output(machine->on_committed(append.id, 0));
     }
   }
-  StateAnswer ask(const StateRequest& request) {
+  StateResult submit(const StateRequest& request) {
     const ReplyToken token = ++last_token;
-    take(machine->step({token}, request, 0));
-    const auto at = answers.find(token);
-    return at == answers.end() ? StateAnswer{.error = ErrorCode::request_timed_out, .message = {}, .state = {}}
-                               : at->second;
+    process_output(machine->step({token}, request, 0));
+    const auto at = responses.find(token);
+    return at == responses.end() ? StateResult{.error = ErrorCode::request_timed_out, .message = {}, .state = {}}
+                                 : at->second;
   }
   ErrorCode write(int64_t start, std::vector<StateBatch> batches, int32_t leader_epoch = 0, int32_t state_epoch = 0) {
-    return ask(WriteState{orders,
-                          state_epoch,
-                          {.leader_epoch = leader_epoch, .start_offset = start, .batches = std::move(batches)}})
+    return submit(WriteState{orders,
+                             state_epoch,
+                             {.leader_epoch = leader_epoch, .start_offset = start, .batches = std::move(batches)}})
         .error;
   }
 
@@ -58,26 +58,26 @@ struct CoordinatorWorld {
   size_t deleted = 0;
   bool is_holding = false;
   std::vector<StateCoordinator::Append> held;
-  std::map<ReplyToken, StateAnswer> answers;
+  std::map<ReplyToken, StateResult> responses;
   ReplyToken last_token = 0;
   std::optional<StateCoordinator> machine;
 };
 
 TEST(StateCoordinator, persists_leader_writes) {
   CoordinatorWorld world;
-  EXPECT_EQ(world.ask(ReadState{orders, 0}).error, ErrorCode::invalid_request);
-  EXPECT_EQ(world.ask(InitializeState{orders, 0, 10}).error, ErrorCode::none);
-  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 10);
+  EXPECT_EQ(world.submit(ReadState{orders, 0}).error, ErrorCode::invalid_request);
+  EXPECT_EQ(world.submit(InitializeState{orders, 0, 10}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(ReadState{orders, 0}).state.start_offset, 10);
   EXPECT_EQ(world.write(12, {{15, 20, acknowledged, 1}, {21, 21, available, 2}}), ErrorCode::none);
   EXPECT_EQ(world.write(14, {{18, 18, archived, 5}}), ErrorCode::none);
   for (int i = 0; i < 2; ++i) {
-    const StateAnswer read = world.ask(ReadState{orders, 0});
+    const StateResult read = world.submit(ReadState{orders, 0});
     EXPECT_EQ(read.state.start_offset, 14);
     EXPECT_THAT(read.state.batches, ElementsAre(StateBatch{15, 17, acknowledged, 1}, StateBatch{18, 18, archived, 5},
                                                 StateBatch{19, 20, acknowledged, 1}, StateBatch{21, 21, available, 2}));
     world.restart();
   }
-  EXPECT_EQ(world.ask(DeleteState{orders}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(DeleteState{orders}).error, ErrorCode::none);
   world.restart();
   EXPECT_EQ(world.machine->size(), 0U);
 }
@@ -85,46 +85,46 @@ TEST(StateCoordinator, persists_leader_writes) {
 TEST(StateCoordinator, persists_record_keys) {
   for (const int32_t updates_per_snapshot : {0, 500}) {
     CoordinatorWorld world(updates_per_snapshot);
-    (void)world.ask(InitializeState{orders, 0, 0});
+    (void)world.submit(InitializeState{orders, 0, 0});
     const std::vector<StateBatch> batches{{0, 0, available, 0, UINT64_MAX}, {1, 1, available, 0, 7}};
     EXPECT_EQ(world.write(0, batches), ErrorCode::none);
     world.restart();
-    EXPECT_EQ(world.ask(ReadState{orders, 0}).state.batches, batches);
+    EXPECT_EQ(world.submit(ReadState{orders, 0}).state.batches, batches);
   }
 }
 
 TEST(StateCoordinator, added_partition_is_initialized_only_once) {
   CoordinatorWorld world;
-  (void)world.ask(InitializeState{orders, 0, 0});
+  (void)world.submit(InitializeState{orders, 0, 0});
   EXPECT_EQ(world.write(12, {}), ErrorCode::none);
-  EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
-  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 12);
-  EXPECT_EQ(world.ask(InitializeState{orders, 1, 0}).error, ErrorCode::none);
-  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 0) << "an operator reset the offset";
+  EXPECT_EQ(world.submit(InitializeState{orders, 0, 0}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(ReadState{orders, 0}).state.start_offset, 12);
+  EXPECT_EQ(world.submit(InitializeState{orders, 1, 0}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(ReadState{orders, 0}).state.start_offset, 0) << "an operator reset the offset";
 }
 
 TEST(StateCoordinator, fences_stale_leader_and_state_epochs) {
   CoordinatorWorld world;
-  (void)world.ask(InitializeState{orders, 0, 0});
-  EXPECT_EQ(world.ask(ReadState{orders, 5}).error, ErrorCode::none);
+  (void)world.submit(InitializeState{orders, 0, 0});
+  EXPECT_EQ(world.submit(ReadState{orders, 5}).error, ErrorCode::none);
   EXPECT_EQ(world.write(1, {}, 4), ErrorCode::fenced_leader_epoch);
-  EXPECT_EQ(world.ask(ReadState{orders, 4}).error, ErrorCode::fenced_leader_epoch);
-  EXPECT_EQ(world.ask(InitializeState{orders, 2, 100}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(ReadState{orders, 4}).error, ErrorCode::fenced_leader_epoch);
+  EXPECT_EQ(world.submit(InitializeState{orders, 2, 100}).error, ErrorCode::none);
   EXPECT_EQ(world.write(1, {}, 5, 1), ErrorCode::fenced_state_epoch);
-  EXPECT_EQ(world.ask(SummarizeState{orders}).state.start_offset, 100);
-  EXPECT_EQ(world.ask(InitializeState{orders, 1, 0}).error, ErrorCode::fenced_state_epoch);
+  EXPECT_EQ(world.submit(SummarizeState{orders}).state.start_offset, 100);
+  EXPECT_EQ(world.submit(InitializeState{orders, 1, 0}).error, ErrorCode::fenced_state_epoch);
 }
 
 TEST(StateCoordinator, rolls_back_failed_appends) {
   CoordinatorWorld world;
-  (void)world.ask(InitializeState{orders, 0, 0});
+  (void)world.submit(InitializeState{orders, 0, 0});
   world.is_holding = true;
   (void)world.write(5, {});
   const ReplyToken first = world.last_token;
   (void)world.write(9, {});
-  EXPECT_FALSE(world.answers.contains(first));
-  world.take(world.machine->on_append_failed(world.held.front().id, ErrorCode::not_enough_replicas, 0));
-  EXPECT_EQ(world.answers.at(first).error, ErrorCode::coordinator_not_available);
+  EXPECT_FALSE(world.responses.contains(first));
+  world.process_output(world.machine->on_append_failed(world.held.front().id, ErrorCode::not_enough_replicas, 0));
+  EXPECT_EQ(world.responses.at(first).error, ErrorCode::coordinator_not_available);
   EXPECT_EQ(world.machine->find(orders)->start_offset, 0);
   world.is_holding = false;
   EXPECT_EQ(world.write(7, {}), ErrorCode::none);
@@ -132,8 +132,8 @@ TEST(StateCoordinator, rolls_back_failed_appends) {
 
 TEST(StateCoordinator, prunes_its_log) {
   CoordinatorWorld world(10);
-  (void)world.ask(InitializeState{orders, 0, 0});
-  (void)world.ask(InitializeState{{"others", Uuid{1, 2}, 3}, 0, 77});
+  (void)world.submit(InitializeState{orders, 0, 0});
+  (void)world.submit(InitializeState{{"others", Uuid{1, 2}, 3}, 0, 77});
   for (int64_t i = 1; i <= 30'000; ++i) ASSERT_EQ(world.write(i, {{i + 1, i + 1, acknowledged, 1}}), ErrorCode::none);
   EXPECT_GE(world.deleted, 20'000U);
   EXPECT_LE(world.log.size() - world.deleted, 10'010U);
@@ -148,21 +148,21 @@ TEST(StateCoordinator, rewrites_its_log_one_batch_at_a_time) {
     CoordinatorWorld world;
     const StateKey last{"workers", Uuid{1, 2}, partitions - 1};
     for (int32_t partition = 0; partition < partitions; ++partition)
-      (void)world.ask(InitializeState{{"workers", Uuid{1, 2}, partition}, 0, 5});
+      (void)world.submit(InitializeState{{"workers", Uuid{1, 2}, partition}, 0, 5});
     while (world.log.size() < 9'999) (void)world.write(6, {});
     world.is_holding = true;
     (void)world.write(7, {});
     ASSERT_EQ(world.held.size(), 2U) << "the write, and the first snapshots";
-    (void)world.ask(WriteState{last, 0, {.leader_epoch = 0, .start_offset = 8, .batches = {}}});
+    (void)world.submit(WriteState{last, 0, {.leader_epoch = 0, .start_offset = 8, .batches = {}}});
     for (size_t i = 0; i < world.held.size(); ++i) {
       EXPECT_EQ(world.deleted, 0U);
       const StateCoordinator::Append append = world.held[i];
       if (fails && i == 4) {
-        world.take(world.machine->on_append_failed(append.id, ErrorCode::not_enough_replicas, 0));
+        world.process_output(world.machine->on_append_failed(append.id, ErrorCode::not_enough_replicas, 0));
         break;
       }
       world.log.insert(world.log.end(), append.records.begin(), append.records.end());
-      world.take(world.machine->on_committed(append.id, 0));
+      world.process_output(world.machine->on_committed(append.id, 0));
     }
     EXPECT_EQ(world.deleted, fails ? 0U : 9'999U);
     world.restart();
@@ -175,27 +175,27 @@ TEST(StateCoordinator, rewrites_its_log_one_batch_at_a_time) {
 TEST(StateCoordinator, requests_do_not_wait_for_a_timed_out_append) {
   CoordinatorWorld world;
   world.is_holding = true;
-  (void)world.ask(InitializeState{orders, 0, 0});
-  world.take(world.machine->on_commit_timed_out(world.held.at(0).id, 0));
-  EXPECT_EQ(world.ask(SummarizeState{orders}).error, ErrorCode::coordinator_not_available);
+  (void)world.submit(InitializeState{orders, 0, 0});
+  world.process_output(world.machine->on_commit_timed_out(world.held.at(0).id, 0));
+  EXPECT_EQ(world.submit(SummarizeState{orders}).error, ErrorCode::coordinator_not_available);
 }
 
 TEST(StateCoordinator, tracks_pending_dead_letters) {
   CoordinatorWorld world;
-  EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(InitializeState{orders, 0, 0}).error, ErrorCode::none);
   EXPECT_EQ(world.write(0, {{3, 3, archiving, 1}}), ErrorCode::none);
   world.restart();
-  const auto look_ms = world.machine->next_deadline();
-  ASSERT_TRUE(look_ms);
-  EXPECT_THAT(world.machine->tick(*look_ms).with_letters, ElementsAre(orders));
+  const auto check_ms = world.machine->next_deadline();
+  ASSERT_TRUE(check_ms);
+  EXPECT_THAT(world.machine->tick(*check_ms).with_dead_letters, ElementsAre(orders));
   EXPECT_EQ(world.write(0, {{3, 3, archived, 1}}), ErrorCode::none);
-  EXPECT_THAT(world.machine->tick(*world.machine->next_deadline()).with_letters, IsEmpty());
+  EXPECT_THAT(world.machine->tick(*world.machine->next_deadline()).with_dead_letters, IsEmpty());
   EXPECT_FALSE(world.machine->next_deadline());
 }
 
 TEST(StateCoordinator, rejects_invalid_offsets) {
   CoordinatorWorld world;
-  EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(InitializeState{orders, 0, 0}).error, ErrorCode::none);
   for (const StateBatch& invalid :
        {StateBatch{0, INT64_MAX, archived, 0}, StateBatch{-1, 4, archived, 0}, StateBatch{5, 4, archived, 0}})
     EXPECT_EQ(world.write(0, {invalid}), ErrorCode::invalid_request);
@@ -204,17 +204,17 @@ TEST(StateCoordinator, rejects_invalid_offsets) {
 
 TEST(StateCoordinator, retried_initialization_keeps_the_state) {
   CoordinatorWorld world;
-  EXPECT_EQ(world.ask(InitializeState{orders, 0, no_start_offset}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(InitializeState{orders, 0, no_start_offset}).error, ErrorCode::none);
   EXPECT_EQ(world.write(7, {}), ErrorCode::none);
-  EXPECT_EQ(world.ask(InitializeState{orders, 0, no_start_offset}).error, ErrorCode::none);
-  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 7);
+  EXPECT_EQ(world.submit(InitializeState{orders, 0, no_start_offset}).error, ErrorCode::none);
+  EXPECT_EQ(world.submit(ReadState{orders, 0}).state.start_offset, 7);
 }
 
 TEST(StateCoordinator, removes_the_state_of_deleted_topics) {
   CoordinatorWorld world;
-  (void)world.ask(InitializeState{orders, 0, 0});
-  (void)world.ask(InitializeState{{"workers", Uuid{3, 4}, 0}, 0, 0});
-  world.take(world.machine->on_topics_deleted({Uuid{1, 2}}, 0));
+  (void)world.submit(InitializeState{orders, 0, 0});
+  (void)world.submit(InitializeState{{"workers", Uuid{3, 4}, 0}, 0, 0});
+  world.process_output(world.machine->on_topics_deleted({Uuid{1, 2}}, 0));
   world.restart();
   EXPECT_EQ(world.machine->size(), 1U);
   EXPECT_EQ(world.machine->find(orders), nullptr);
@@ -223,42 +223,44 @@ TEST(StateCoordinator, removes_the_state_of_deleted_topics) {
 TEST(StateCoordinator, removes_a_large_topic_in_batches_and_retries_after_a_failure) {
   CoordinatorWorld world;
   for (int32_t partition = 0; partition < 3000; ++partition)
-    (void)world.ask(InitializeState{{"workers", Uuid{3, 4}, partition}, 0, 0});
+    (void)world.submit(InitializeState{{"workers", Uuid{3, 4}, partition}, 0, 0});
   const auto output = world.machine->on_topics_deleted({Uuid{3, 4}}, 0);
   ASSERT_EQ(output.appends.size(), 1U);
-  world.take(world.machine->on_append_failed(output.appends[0].id, ErrorCode::not_enough_replicas, 0));
-  (void)world.ask(InitializeState{orders, 0, 0});
+  world.process_output(world.machine->on_append_failed(output.appends[0].id, ErrorCode::not_enough_replicas, 0));
+  (void)world.submit(InitializeState{orders, 0, 0});
   world.restart();
   EXPECT_EQ(world.machine->size(), 1U);
 }
 
 TEST(StateCoordinator, adds_no_state_during_a_memory_alarm) {
   CoordinatorWorld world;
-  world.take(world.machine->step({1, AlarmLevel::no_new_members}, InitializeState{orders, 0, 0}, 0));
+  world.process_output(world.machine->step({1, AlarmLevel::no_new_members}, InitializeState{orders, 0, 0}, 0));
   EXPECT_EQ(world.machine->size(), 0U);
 }
 
 TEST(Combine, gives_each_offset_its_latest_state) {
   std::mt19937 random(7);
-  const auto below = [&random](int64_t end) { return static_cast<int64_t>(random() % static_cast<uint64_t>(end)); };
+  const auto random_below = [&random](int64_t end) {
+    return static_cast<int64_t>(random() % static_cast<uint64_t>(end));
+  };
   std::vector<StateBatch> batches;
-  std::map<int64_t, std::pair<RecordState, int16_t>> wanted;
+  std::map<int64_t, std::pair<RecordState, int16_t>> expected;
   for (int round = 0; round < 2'000; ++round) {
     std::vector<StateBatch> newer;
-    for (int64_t count = below(5); count >= 0; --count) {
-      const int64_t first = below(60);
-      const StateBatch batch{first, first + below(15), below(2) == 0 ? archived : available,
-                             static_cast<int16_t>(below(3))};
+    for (int64_t count = random_below(5); count >= 0; --count) {
+      const int64_t first = random_below(60);
+      const StateBatch batch{first, first + random_below(15), random_below(2) == 0 ? archived : available,
+                             static_cast<int16_t>(random_below(3))};
       newer.push_back(batch);
-      for (int64_t at = first; at <= batch.last_offset; ++at) wanted[at] = {batch.state, batch.delivery_count};
+      for (int64_t at = first; at <= batch.last_offset; ++at) expected[at] = {batch.state, batch.delivery_count};
     }
     batches = combine(std::move(batches), newer, 0);
-    std::map<int64_t, std::pair<RecordState, int16_t>> seen;
+    std::map<int64_t, std::pair<RecordState, int16_t>> actual;
     for (const StateBatch& batch : batches)
       for (int64_t at = batch.first_offset; at <= batch.last_offset; ++at)
-        EXPECT_TRUE(seen.emplace(at, std::pair{batch.state, batch.delivery_count}).second)
+        EXPECT_TRUE(actual.emplace(at, std::pair{batch.state, batch.delivery_count}).second)
             << "duplicate offset: " << at;
-    ASSERT_EQ(seen, wanted) << "in round " << round;
+    ASSERT_EQ(actual, expected) << "in round " << round;
   }
 }
 

@@ -20,66 +20,68 @@ class BatchCheck {
     uint64_t begin = 0;  // file position of the first batch
     uint64_t stop = 0;   // checking ends with the header of the first batch at or past this position
     uint64_t size = 0;   // file size; a batch that extends past it is incomplete
-    Offset least;        // lower bound of the offsets, inclusive
+    Offset min_offset;   // lower bound of the offsets, inclusive
     Offset limit;        // upper bound, exclusive
     // Whether `min_offset` is exactly the expected first offset. If not, an offset gap after the first batch counts as
     // corruption, because that batch's base offset may be wrong.
-    bool is_least_exact = true;
+    bool is_min_offset_exact = true;
     // Set for a dense segment (SegmentLayout): any offset gap is corruption, and so is a leader epoch that differs from
     // this history. Must outlive the check.
     const LeaderEpochs* epochs = nullptr;
     Offset end = no_offset;  // offset after the file's last batch, if known
   };
   // Called for each valid batch, in order.
-  using Visit = std::function<void(const protocol::RecordBatchHeader&, uint64_t position)>;
+  using Visitor = std::function<void(const protocol::RecordBatchHeader&, uint64_t position)>;
 
-  explicit BatchCheck(const Bounds& bounds, Visit visit = {});
+  explicit BatchCheck(const Bounds& bounds, Visitor visit = {});
 
   // Consumes the next bytes of the file. Returns false if no more input is needed; see is_corrupt().
-  bool take(ByteView bytes);
+  bool consume(ByteView bytes);
   // The file position up to which bytes have been consumed. Starts at bounds.begin.
-  [[nodiscard]] uint64_t taken_end() const { return taken_end_; }
+  [[nodiscard]] uint64_t consumed_end() const { return consumed_end_; }
   // The end position of the current batch, or its start position if its header has not been read yet.
-  [[nodiscard]] uint64_t batch_end() const { return has_front_ ? batch_ + header_.size_bytes() : batch_; }
+  [[nodiscard]] uint64_t batch_end() const {
+    return has_header_ ? batch_position_ + header_.size_bytes() : batch_position_;
+  }
   // Signals end of file. An incomplete batch counts as corruption.
   void finish();
   // Reports that the next bytes cannot be read.
-  void fail(std::string why) { (void)damaged(std::move(why)); }
+  void fail(std::string reason) { (void)mark_corrupt(std::move(reason)); }
 
-  [[nodiscard]] bool is_damaged() const { return !damage_.empty(); }
-  [[nodiscard]] const std::string& damage() const { return damage_; }
+  [[nodiscard]] bool is_corrupt() const { return !corruption_.empty(); }
+  [[nodiscard]] const std::string& corruption() const { return corruption_; }
   // All bytes before this position are valid. Corruption, if any, starts here.
-  [[nodiscard]] uint64_t sound_end() const { return batch_; }
+  [[nodiscard]] uint64_t valid_end() const { return batch_position_; }
   // The lowest offset that a batch at valid_end() may have.
   [[nodiscard]] Offset next_offset() const { return next_; }
   // The header of the corrupt batch, if it could be parsed. Its fields are unverified.
-  [[nodiscard]] const std::optional<protocol::RecordBatchHeader>& claimed() const { return claimed_; }
+  [[nodiscard]] const std::optional<protocol::RecordBatchHeader>& corrupt_header() const { return corrupt_header_; }
 
  private:
-  bool take_front();
+  bool parse_header();
   bool finish_batch();
-  bool damaged(std::string what);
+  bool mark_corrupt(std::string reason);
   void add_to_crc(ByteView bytes);
 
   Bounds bounds_;
-  Visit visit_;
-  uint64_t taken_end_;
-  uint64_t batch_;  // start position of the current batch
+  Visitor visit_;
+  uint64_t consumed_end_;
+  uint64_t batch_position_;  // start position of the current batch
   Offset next_;
-  std::array<std::byte, protocol::record_batch_header_bytes> front_{};
-  size_t front_bytes_ = 0;
-  size_t front_wanted_ = 0;
-  bool has_front_ = false;
+  std::array<std::byte, protocol::record_batch_header_bytes> header_buffer_{};
+  size_t buffered_bytes_ = 0;
+  size_t needed_bytes_ = 0;
+  bool has_header_ = false;
   protocol::RecordBatchHeader header_;
-  uint64_t missing_bytes_ = 0;  // of the current batch
+  uint64_t remaining_bytes_ = 0;  // of the current batch
   uint32_t crc_ = 0;
   // The previous batch, kept in case the next batch reveals that its base offset was wrong.
   std::optional<protocol::RecordBatchHeader> previous_;
   uint64_t previous_position_ = 0;
-  Offset previous_least_;
+  Offset previous_min_offset_;
   bool is_first_ = true;
-  std::optional<protocol::RecordBatchHeader> claimed_;
-  std::string damage_;
+  std::optional<protocol::RecordBatchHeader> corrupt_header_;
+  std::string corruption_;
 };
 
 }  // namespace moldau::storage

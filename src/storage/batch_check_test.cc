@@ -18,34 +18,35 @@ Bytes batches_from(int64_t base, int count) {
   return all;
 }
 
-BatchCheck check_of(ByteView bytes, size_t block, BatchCheck::Bounds bounds,
-                    std::vector<uint64_t>* positions = nullptr) {
+BatchCheck run_batch_check(ByteView bytes, size_t block, BatchCheck::Bounds bounds,
+                           std::vector<uint64_t>* positions = nullptr) {
   bounds.size = bytes.size();
   if (bounds.stop == 0) bounds.stop = bytes.size();
   BatchCheck check(bounds, [positions](const protocol::RecordBatchHeader&, uint64_t at) {
     if (positions != nullptr) positions->push_back(at);
   });
   for (size_t at = bounds.begin; at < bytes.size(); at += block)
-    if (!check.take(bytes.subspan(at, std::min(block, bytes.size() - at)))) break;
+    if (!check.consume(bytes.subspan(at, std::min(block, bytes.size() - at)))) break;
   check.finish();
   return check;
 }
 
 TEST(BatchCheck, result_is_independent_of_block_size) {
-  const Bytes sound = batches_from(10, 5);
-  Bytes damaged = sound;
-  damaged[3 * sound.size() / 5 + 70] ^= std::byte{1};
-  for (size_t block = 1; block <= sound.size(); ++block) {
+  const Bytes intact = batches_from(10, 5);
+  Bytes corrupted = intact;
+  corrupted[3 * intact.size() / 5 + 70] ^= std::byte{1};
+  for (size_t block = 1; block <= intact.size(); ++block) {
     std::vector<uint64_t> positions;
-    const BatchCheck right = check_of(sound, block, {.least = Offset(10), .limit = Offset(20)}, &positions);
-    ASSERT_FALSE(right.is_damaged()) << block << ": " << right.damage();
-    EXPECT_EQ(right.sound_end(), sound.size());
-    EXPECT_EQ(right.next_offset(), Offset(20));
+    const BatchCheck intact_check =
+        run_batch_check(intact, block, {.min_offset = Offset(10), .limit = Offset(20)}, &positions);
+    ASSERT_FALSE(intact_check.is_corrupt()) << block << ": " << intact_check.corruption();
+    EXPECT_EQ(intact_check.valid_end(), intact.size());
+    EXPECT_EQ(intact_check.next_offset(), Offset(20));
     EXPECT_EQ(positions.size(), 5U);
-    const BatchCheck wrong = check_of(damaged, block, {.least = Offset(10), .limit = Offset(20)});
-    ASSERT_TRUE(wrong.is_damaged()) << block;
-    EXPECT_EQ(wrong.sound_end(), 3 * sound.size() / 5);
-    EXPECT_EQ(wrong.next_offset(), Offset(16));
+    const BatchCheck corrupt_check = run_batch_check(corrupted, block, {.min_offset = Offset(10), .limit = Offset(20)});
+    ASSERT_TRUE(corrupt_check.is_corrupt()) << block;
+    EXPECT_EQ(corrupt_check.valid_end(), 3 * intact.size() / 5);
+    EXPECT_EQ(corrupt_check.next_offset(), Offset(16));
   }
 }
 
@@ -54,39 +55,41 @@ TEST(BatchCheck, blames_the_batch_with_the_wrong_offset) {
   const size_t batch = bytes.size() / 5;
   Bytes too_high = bytes;
   too_high[batch + 7] ^= std::byte{0x40};  // 2 becomes 66
-  EXPECT_EQ(check_of(too_high, 100, {.least = Offset(0), .limit = Offset(1000)}).sound_end(), batch);
+  EXPECT_EQ(run_batch_check(too_high, 100, {.min_offset = Offset(0), .limit = Offset(1000)}).valid_end(), batch);
   Bytes too_low = bytes;
   too_low[3 * batch + 7] ^= std::byte{4};  // 6 becomes 2
-  EXPECT_EQ(check_of(too_low, 100, {.least = Offset(0), .limit = Offset(1000)}).sound_end(), 3 * batch);
+  EXPECT_EQ(run_batch_check(too_low, 100, {.min_offset = Offset(0), .limit = Offset(1000)}).valid_end(), 3 * batch);
 }
 
 TEST(BatchCheck, offset_gap_is_corruption_only_after_an_unverified_first_batch) {
   Bytes bytes = batches_from(0, 2);
   add(bytes, batches_from(50, 2));
-  EXPECT_FALSE(check_of(bytes, 64, {.least = Offset(0), .limit = Offset(100)}).is_damaged());
+  EXPECT_FALSE(run_batch_check(bytes, 64, {.min_offset = Offset(0), .limit = Offset(100)}).is_corrupt());
   Bytes late = batches_from(4, 1);
   add(late, batches_from(50, 2));
-  EXPECT_FALSE(check_of(late, 64, {.least = Offset(0), .limit = Offset(100)}).is_damaged());
-  EXPECT_TRUE(check_of(late, 64, {.least = Offset(0), .limit = Offset(100), .is_least_exact = false}).is_damaged());
+  EXPECT_FALSE(run_batch_check(late, 64, {.min_offset = Offset(0), .limit = Offset(100)}).is_corrupt());
+  EXPECT_TRUE(run_batch_check(late, 64, {.min_offset = Offset(0), .limit = Offset(100), .is_min_offset_exact = false})
+                  .is_corrupt());
 }
 
 TEST(BatchCheck, stops_after_the_next_batch_header) {
   Bytes bytes = batches_from(0, 3);
   const size_t batch = bytes.size() / 3;
   bytes[batch + 70] ^= std::byte{1};  // payload of the second batch
-  const BatchCheck first = check_of(bytes, 32, {.stop = 1, .least = Offset(0), .limit = Offset(100)});
-  EXPECT_FALSE(first.is_damaged());
-  EXPECT_EQ(first.sound_end(), batch);
+  const BatchCheck first = run_batch_check(bytes, 32, {.stop = 1, .min_offset = Offset(0), .limit = Offset(100)});
+  EXPECT_FALSE(first.is_corrupt());
+  EXPECT_EQ(first.valid_end(), batch);
   bytes[batch + 16] = std::byte{9};  // its magic
-  EXPECT_TRUE(check_of(bytes, 32, {.stop = 1, .least = Offset(0), .limit = Offset(100)}).is_damaged());
+  EXPECT_TRUE(run_batch_check(bytes, 32, {.stop = 1, .min_offset = Offset(0), .limit = Offset(100)}).is_corrupt());
 }
 
 TEST(BatchCheck, detects_a_truncated_batch) {
   const Bytes bytes = batches_from(0, 2);
-  for (size_t cut = bytes.size() / 2 + 1; cut < bytes.size(); ++cut) {
-    const BatchCheck check = check_of(ByteView(bytes).first(cut), 64, {.least = Offset(0), .limit = Offset(100)});
-    EXPECT_TRUE(check.is_damaged()) << cut;
-    EXPECT_EQ(check.sound_end(), bytes.size() / 2) << cut;
+  for (size_t length = bytes.size() / 2 + 1; length < bytes.size(); ++length) {
+    const BatchCheck check =
+        run_batch_check(ByteView(bytes).first(length), 64, {.min_offset = Offset(0), .limit = Offset(100)});
+    EXPECT_TRUE(check.is_corrupt()) << length;
+    EXPECT_EQ(check.valid_end(), bytes.size() / 2) << length;
   }
 }
 

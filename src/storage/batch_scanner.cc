@@ -8,50 +8,51 @@
 
 namespace moldau::storage {
 namespace {
-constexpr uint64_t header_block = 4096;  // the default index.interval.bytes
-constexpr uint64_t whole_block = 256 * 1024;
-constexpr int32_t smallest_length = 14;  // across all Kafka message formats
+constexpr uint64_t header_read_ahead_bytes = 4096;  // the default index.interval.bytes
+constexpr uint64_t batch_read_ahead_bytes = 256 * 1024;
+constexpr int32_t min_batch_length = 14;  // across all Kafka message formats
 }  // namespace
 
 BatchScanner::BatchScanner(runtime::FilePtr file, uint64_t position, uint64_t end, ScanDepth depth)
     : file_(std::move(file)), position_(position), end_(end), depth_(depth) {}
 
 ScanStep BatchScanner::next() {
-  const uint64_t left = end_ > position_ ? end_ - position_ : 0;
-  if (left < protocol::batch_up_to_magic_bytes) return ScanStep::end;
-  const uint64_t head = std::min<uint64_t>(left, protocol::record_batch_header_bytes);
-  if (!has(position_, head)) {
-    wanted_bytes_ = head;
+  const uint64_t bytes_left = end_ > position_ ? end_ - position_ : 0;
+  if (bytes_left < protocol::batch_up_to_magic_bytes) return ScanStep::end;
+  const uint64_t head = std::min<uint64_t>(bytes_left, protocol::record_batch_header_bytes);
+  if (!is_buffered(position_, head)) {
+    needed_bytes_ = head;
     return ScanStep::need_bytes;
   }
   const std::byte* at = buffer_.data() + (position_ - buffer_position_);
   const auto length = load_be<int32_t>(at + 8);
-  if (length < smallest_length) {
-    damage_ = fmt::format("invalid batch length {} at position {}", length, position_);
-    return ScanStep::damaged;
+  if (length < min_batch_length) {
+    corruption_ = fmt::format("invalid batch length {} at position {}", length, position_);
+    return ScanStep::corrupt;
   }
   const uint64_t size = uint64_t{protocol::batch_overhead_bytes} + static_cast<uint32_t>(length);
-  if (size > left) return ScanStep::end;
+  if (size > bytes_left) return ScanStep::end;
   const auto magic = load_be<int8_t>(at + 16);
-  if (magic > newest_magic && magic <= newest_credible_magic && load_be<int64_t>(at) >= 0) {
+  if (magic > max_supported_magic && magic <= max_plausible_magic && load_be<int64_t>(at) >= 0) {
     newer_ = {.position = position_, .offset = Offset(load_be<int64_t>(at)), .magic = magic};
-    damage_ = fmt::format("a batch at position {} with {}", position_, about_newer_magic(magic));
-    return ScanStep::damaged;
+    corruption_ = fmt::format("a batch at position {} with {}", position_, describe_newer_magic(magic));
+    return ScanStep::corrupt;
   }
-  if (magic < 0 || magic > newest_magic || (magic == newest_magic && size < protocol::record_batch_header_bytes)) {
-    damage_ = fmt::format("invalid magic {} or length {} at position {}", magic, length, position_);
-    return ScanStep::damaged;
+  if (magic < 0 || magic > max_supported_magic ||
+      (magic == max_supported_magic && size < protocol::record_batch_header_bytes)) {
+    corruption_ = fmt::format("invalid magic {} or length {} at position {}", magic, length, position_);
+    return ScanStep::corrupt;
   }
-  if (depth_ == ScanDepth::whole_batches && !has(position_, size)) {
-    wanted_bytes_ = size;
+  if (depth_ == ScanDepth::whole_batches && !is_buffered(position_, size)) {
+    needed_bytes_ = size;
     return ScanStep::need_bytes;
   }
-  header_ = protocol::read_header_of_any_magic(ByteView(at, head));
+  header_ = protocol::read_header_any_magic(ByteView(at, head));
   // Reject negative offsets, so that the difference of two offsets cannot overflow.
   if (std::min(header_.base_offset, header_.last_offset()) < Offset(0)) {
-    damage_ =
+    corruption_ =
         fmt::format("invalid offsets {} to {} at position {}", header_.base_offset, header_.last_offset(), position_);
-    return ScanStep::damaged;
+    return ScanStep::corrupt;
   }
   batch_position_ = position_;
   position_ += size;
@@ -59,19 +60,19 @@ ScanStep BatchScanner::next() {
 }
 
 runtime::task<log_result<>> BatchScanner::fill() {
-  const uint64_t block = depth_ == ScanDepth::headers ? header_block : whole_block;
-  const uint64_t size = std::min(end_ - position_, std::max(wanted_bytes_, block));
+  const uint64_t block = depth_ == ScanDepth::headers ? header_read_ahead_bytes : batch_read_ahead_bytes;
+  const uint64_t size = std::min(end_ - position_, std::max(needed_bytes_, block));
   buffer_.resize(size);
   buffer_position_ = position_;
-  MOLDAU_CO_TRY(const size_t got, co_await file_->read_at(position_, buffer_));
-  buffer_.resize(got);
-  if (got < wanted_bytes_)
+  MOLDAU_CO_TRY(const size_t bytes_read, co_await file_->read_at(position_, buffer_));
+  buffer_.resize(bytes_read);
+  if (bytes_read < needed_bytes_)
     co_return fail(Error(protocol::ErrorCode::corrupt_message, file_->path() + " is shorter than expected"));
   co_return log_result<>{};
 }
 
 ByteView BatchScanner::bytes() const {
-  MOLDAU_ASSERT(depth_ == ScanDepth::whole_batches && has(batch_position_, header_.size_bytes()));
+  MOLDAU_ASSERT(depth_ == ScanDepth::whole_batches && is_buffered(batch_position_, header_.size_bytes()));
   return ByteView(buffer_).subspan(batch_position_ - buffer_position_, header_.size_bytes());
 }
 

@@ -23,7 +23,7 @@
 
 namespace moldau::storage {
 
-enum class ScanStep : uint8_t { batch, need_bytes, end, damaged };
+enum class ScanStep : uint8_t { batch, need_bytes, end, corrupt };
 enum class ScanDepth : uint8_t { headers, whole_batches };
 
 class BatchScanner {
@@ -33,7 +33,7 @@ class BatchScanner {
   ScanStep next();
   runtime::task<log_result<>> fill();
 
-  // The header of the batch that next() found, for any magic (see protocol::read_header_of_any_magic).
+  // The header of the batch that next() found, for any magic (see protocol::read_header_any_magic).
   [[nodiscard]] const protocol::RecordBatchHeader& header() const { return header_; }
   [[nodiscard]] uint64_t position() const { return batch_position_; }
   // The whole batch. Requires ScanDepth::whole_batches; valid until the next fill().
@@ -41,15 +41,15 @@ class BatchScanner {
   // The start position of the next batch. All batches before it were complete.
   [[nodiscard]] uint64_t next_position() const { return position_; }
   // Describes the corruption after ScanStep::corrupt.
-  [[nodiscard]] const std::string& damage() const { return damage_; }
+  [[nodiscard]] const std::string& corruption() const { return corruption_; }
   // After ScanStep::corrupt: the batch, if it is well framed, has a newer magic, and its offset is at least
   // `min_offset`. Otherwise null.
-  [[nodiscard]] const NewerBatch* newer_batch(Offset least) const {
-    return newer_ && newer_->offset >= least ? &*newer_ : nullptr;
+  [[nodiscard]] const NewerBatch* newer_batch(Offset min_offset) const {
+    return newer_ && newer_->offset >= min_offset ? &*newer_ : nullptr;
   }
 
  private:
-  [[nodiscard]] bool has(uint64_t position, uint64_t size) const {
+  [[nodiscard]] bool is_buffered(uint64_t position, uint64_t size) const {
     return position >= buffer_position_ && position + size <= buffer_position_ + buffer_.size();
   }
 
@@ -59,10 +59,10 @@ class BatchScanner {
   ScanDepth depth_;
   Bytes buffer_;
   uint64_t buffer_position_ = 0;
-  uint64_t wanted_bytes_ = 0;
+  uint64_t needed_bytes_ = 0;
   protocol::RecordBatchHeader header_;
   uint64_t batch_position_ = 0;
-  std::string damage_;
+  std::string corruption_;
   std::optional<NewerBatch> newer_;
 };
 

@@ -8,15 +8,15 @@ namespace moldau::storage::test {
 // Runs the world until the partition directory has been mutated `changes` times. Each operation gets its own turn, so
 // that the caller can crash right after it. Returns false if the scenario finished first.
 inline bool run_until_changed(runtime::simulated::World& world, runtime::simulated::Node& node, int changes,
-                              const bool& is_over) {
-  node.disk_faults.later = 1;
+                              const bool& is_done) {
+  node.disk_faults.deferred = 1;
   int seen = 0;
   world.set_trace_sink([&seen](const std::string& line) {
     if (line.contains("/data/t-0") && !line.contains(" open ")) ++seen;
   });
-  while (seen < changes && !is_over) world.step();
+  while (seen < changes && !is_done) world.step();
   world.set_trace_sink(nullptr);
-  return !is_over;
+  return !is_done;
 }
 
 }  // namespace moldau::storage::test

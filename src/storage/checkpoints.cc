@@ -27,7 +27,7 @@ std::optional<std::string_view> next_line(std::string_view& rest) {
   return line;
 }
 
-std::vector<std::string_view> words(std::string_view line) {
+std::vector<std::string_view> split_fields(std::string_view line) {
   std::vector<std::string_view> found;
   while (true) {
     const size_t begin = line.find_first_not_of(" \t");
@@ -41,8 +41,8 @@ std::vector<std::string_view> words(std::string_view line) {
 
 // Parses the two header lines, then passes each entry's fields to `parse_entry`, which returns whether they are valid.
 // An empty file has no entries: Kafka creates these files empty and fills them at its first checkpoint.
-template <class Take>
-result<void, Malformed> decode_entries(ByteView text, Take take) {
+template <class ParseEntry>
+result<void, CheckpointError> decode_entries(ByteView text, ParseEntry parse_entry) {
   std::string_view rest = as_text(text);
   if (rest.empty()) return {};
   const auto version = next_line(rest);
@@ -50,11 +50,12 @@ result<void, Malformed> decode_entries(ByteView text, Take take) {
     return fail(fmt::format("unknown version '{}'", version.value_or("")));
   const auto count_line = next_line(rest);
   const auto count = count_line ? parse_number<int32_t>(*count_line) : std::nullopt;
-  if (!count || *count < 0) return fail(Malformed("invalid entry count on line 2"));
+  if (!count || *count < 0) return fail(CheckpointError("invalid entry count on line 2"));
   int32_t found = 0;
   while (const auto line = next_line(rest)) {
     if (line->empty() && rest.empty()) break;
-    if (!take(words(*line))) return fail(fmt::format("malformed entry on line {}: '{}'", found + 3, *line));
+    if (!parse_entry(split_fields(*line)))
+      return fail(fmt::format("malformed entry on line {}: '{}'", found + 3, *line));
     ++found;
   }
   if (found != *count) return fail(fmt::format("expected {} entries but found {}", *count, found));
@@ -71,7 +72,7 @@ Bytes encode_partition_offsets(const std::vector<PartitionOffset>& entries) {
   return to_bytes(std::string_view(text.data(), text.size()));
 }
 
-result<std::vector<PartitionOffset>, Malformed> decode_partition_offsets(ByteView text) {
+result<std::vector<PartitionOffset>, CheckpointError> decode_partition_offsets(ByteView text) {
   std::vector<PartitionOffset> entries;
   MOLDAU_CHECK(decode_entries(text, [&entries](const std::vector<std::string_view>& parts) {
     if (parts.size() != 3) return false;
@@ -91,7 +92,7 @@ Bytes encode_leader_epochs(const LeaderEpochs& epochs) {
   return to_bytes(text);
 }
 
-result<LeaderEpochs, Malformed> decode_leader_epochs(ByteView text) {
+result<LeaderEpochs, CheckpointError> decode_leader_epochs(ByteView text) {
   LeaderEpochs epochs;
   if (text.empty()) return epochs;
   MOLDAU_CHECK(decode_entries(text, [&epochs](const std::vector<std::string_view>& parts) {
@@ -107,20 +108,21 @@ result<LeaderEpochs, Malformed> decode_leader_epochs(ByteView text) {
 
 Bytes encode_partition_metadata(Uuid topic_id) { return to_bytes(fmt::format("version: 0\ntopic_id: {}", topic_id)); }
 
-result<Uuid, Malformed> decode_partition_metadata(ByteView text) {
+result<Uuid, CheckpointError> decode_partition_metadata(ByteView text) {
   std::string_view rest = as_text(text);
   const auto field = [](std::optional<std::string_view> line,
                         std::string_view name) -> std::optional<std::string_view> {
     if (!line || !line->starts_with(name)) return std::nullopt;
-    const auto parts = words(line->substr(name.size()));
+    const auto parts = split_fields(line->substr(name.size()));
     return parts.size() == 1 ? std::optional(parts[0]) : std::nullopt;
   };
   const auto version = field(next_line(rest), "version:");
-  if (!version || parse_number<int32_t>(*version) != 0) return fail(Malformed("the first line is not 'version: 0'"));
+  if (!version || parse_number<int32_t>(*version) != 0)
+    return fail(CheckpointError("the first line is not 'version: 0'"));
   const auto id_text = field(next_line(rest), "topic_id:");
   const auto id = id_text ? Uuid::parse(*id_text) : std::nullopt;
-  if (!id) return fail(Malformed("the second line is not 'topic_id: <id>'"));
-  if (id->is_zero()) return fail(Malformed("the topic id is zero"));
+  if (!id) return fail(CheckpointError("the second line is not 'topic_id: <id>'"));
+  if (id->is_zero()) return fail(CheckpointError("the topic id is zero"));
   return *id;
 }
 

@@ -30,16 +30,16 @@ struct PartitionOffset {
   friend bool operator==(const PartitionOffset&, const PartitionOffset&) = default;
 };
 
-using Malformed = std::string;
+using CheckpointError = std::string;
 
 [[nodiscard]] Bytes encode_partition_offsets(const std::vector<PartitionOffset>& entries);
-[[nodiscard]] result<std::vector<PartitionOffset>, Malformed> decode_partition_offsets(ByteView text);
+[[nodiscard]] result<std::vector<PartitionOffset>, CheckpointError> decode_partition_offsets(ByteView text);
 
 [[nodiscard]] Bytes encode_leader_epochs(const LeaderEpochs& epochs);
 // An empty file is an empty history.
-[[nodiscard]] result<LeaderEpochs, Malformed> decode_leader_epochs(ByteView text);
+[[nodiscard]] result<LeaderEpochs, CheckpointError> decode_leader_epochs(ByteView text);
 
 [[nodiscard]] Bytes encode_partition_metadata(Uuid topic_id);
-[[nodiscard]] result<Uuid, Malformed> decode_partition_metadata(ByteView text);
+[[nodiscard]] result<Uuid, CheckpointError> decode_partition_metadata(ByteView text);
 
 }  // namespace moldau::storage

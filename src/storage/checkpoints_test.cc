@@ -24,14 +24,15 @@ TEST(Checkpoints, decodes_valid_files) {
 }
 
 TEST(Checkpoints, rejects_malformed_files) {
-  for (const char* wrong : {"1\n0\n", "0\n", "0\nx\n", "0\n-1\n", "0\n2\nt 0 1\n", "0\n1\nt 0 1\nt 1 1\n",
-                            "0\n1\nt 0\n", "0\n1\nt zero 1\n", "0\n1\nt 0 1 1\n", "0\n1\nt 0 99999999999999999999\n"})
-    EXPECT_FALSE(decode_partition_offsets(as_bytes(wrong))) << wrong;
-  for (const char* wrong : {"0\n1\n-1 0\n", "0\n1\n1 -5\n", "0\n1\n1\n"})
-    EXPECT_FALSE(decode_leader_epochs(as_bytes(wrong))) << wrong;
-  for (const char* wrong : {"", "version: 1\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg", "version: 0\n",
-                            "version: 0\ntopic_id: x", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAA"})
-    EXPECT_FALSE(decode_partition_metadata(as_bytes(wrong))) << wrong;
+  for (const char* malformed :
+       {"1\n0\n", "0\n", "0\nx\n", "0\n-1\n", "0\n2\nt 0 1\n", "0\n1\nt 0 1\nt 1 1\n", "0\n1\nt 0\n",
+        "0\n1\nt zero 1\n", "0\n1\nt 0 1 1\n", "0\n1\nt 0 99999999999999999999\n"})
+    EXPECT_FALSE(decode_partition_offsets(as_bytes(malformed))) << malformed;
+  for (const char* malformed : {"0\n1\n-1 0\n", "0\n1\n1 -5\n", "0\n1\n1\n"})
+    EXPECT_FALSE(decode_leader_epochs(as_bytes(malformed))) << malformed;
+  for (const char* malformed : {"", "version: 1\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg", "version: 0\n",
+                                "version: 0\ntopic_id: x", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAA"})
+    EXPECT_FALSE(decode_partition_metadata(as_bytes(malformed))) << malformed;
 }
 
 }  // namespace

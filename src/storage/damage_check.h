@@ -15,7 +15,7 @@ namespace moldau::storage {
 
 // Reads all segments in `directory`. On corruption, fails with corrupt_message and reports the file, position, cause
 // and remedy. A batch whose leader epoch differs from `epochs` is also corrupt.
-[[nodiscard]] runtime::task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string directory,
-                                                           LeaderEpochs epochs = {});
+[[nodiscard]] runtime::task<log_result<>> check_for_corruption(runtime::FileSystem& files, std::string directory,
+                                                               LeaderEpochs epochs = {});
 
 }  // namespace moldau::storage

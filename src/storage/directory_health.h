@@ -27,7 +27,7 @@ class DirectoryHealth {
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] bool is_offline() const { return offline_.load(std::memory_order_acquire); }
   // For a log that is being deleted: files that vanish while a task still uses the log do not indicate a disk failure.
-  [[nodiscard]] static std::shared_ptr<DirectoryHealth> of_deleted_log(const std::string& path) {
+  [[nodiscard]] static std::shared_ptr<DirectoryHealth> for_deleted_log(const std::string& path) {
     auto health = std::make_shared<DirectoryHealth>(path);
     health->is_silent_ = true;
     health->has_failed_flush_ = true;  // do not record a failure for the next startup either
@@ -35,22 +35,22 @@ class DirectoryHealth {
   }
 
   // The first call also records the failure for the next startup, which then rewrites unflushed data (run_file.h).
-  void set_offline(const std::string& why);
+  void set_offline(const std::string& reason);
   // The callback runs once, on any shard, when the directory fails. Set it before sharing this object.
-  void on_offline(std::function<void()> tell) { on_offline_ = std::move(tell); }
+  void on_offline(std::function<void()> callback) { on_offline_ = std::move(callback); }
   // Takes the directory offline if the error indicates a disk failure.
-  void note(const Error& error) {
-    if (error.io_error_number != 0 && !error.may_pass()) set_offline(error.message);
+  void handle_error(const Error& error) {
+    if (error.io_error_number != 0 && !error.is_transient()) set_offline(error.message);
   }
   // Sets the bytes available for client records until the next measurement.
-  void set_room(int64_t bytes) { room_bytes_.store(bytes, std::memory_order_relaxed); }
-  [[nodiscard]] bool take_room(int64_t bytes) {
-    if (room_bytes_.fetch_sub(bytes, std::memory_order_relaxed) >= bytes) return true;
+  void set_free_space(int64_t bytes) { free_bytes_.store(bytes, std::memory_order_relaxed); }
+  [[nodiscard]] bool try_reserve_space(int64_t bytes) {
+    if (free_bytes_.fetch_sub(bytes, std::memory_order_relaxed) >= bytes) return true;
     // Reject all further appends, so that a small batch cannot overtake a large batch from the same producer.
-    room_bytes_.store(0, std::memory_order_relaxed);
+    free_bytes_.store(0, std::memory_order_relaxed);
     return false;
   }
-  [[nodiscard]] bool has_room() const { return room_bytes_.load(std::memory_order_relaxed) > 0; }
+  [[nodiscard]] bool has_free_space() const { return free_bytes_.load(std::memory_order_relaxed) > 0; }
   [[nodiscard]] Error full_error() const {
     return Error(protocol::ErrorCode::kafka_storage_error,
                  "log directory " + path_ + " is full: the remaining disk space is reserved for internal use");
@@ -58,20 +58,20 @@ class DirectoryHealth {
 
   // Charges the budget for reverifying trusted bytes: 4 MB per second, with a burst of up to four seconds. Returns
   // false if the budget is exhausted. `now_ms` is wall-clock time.
-  [[nodiscard]] bool take_verification_budget(uint32_t bytes, int64_t now_ms);
+  [[nodiscard]] bool try_spend_verification_budget(uint32_t bytes, int64_t now_ms);
 
   // Sets the file that records a failure for the next startup (run_file.h). Call before sharing this object with other
   // shards.
-  void keep_run_file(runtime::FilePtr file) { run_file_ = std::move(file); }
+  void set_run_file(runtime::FilePtr file) { run_file_ = std::move(file); }
   // The run file, or null if the failure could not be recorded in it. Only valid when offline.
-  [[nodiscard]] runtime::FilePtr noted_in() const {
-    return is_noted_.load(std::memory_order_acquire) ? run_file_ : nullptr;
+  [[nodiscard]] runtime::FilePtr failure_record_file() const {
+    return is_failure_recorded_.load(std::memory_order_acquire) ? run_file_ : nullptr;
   }
   // Returns true for the first failed flush only. That caller must record the failure.
   [[nodiscard]] bool claim_failed_flush() { return !has_failed_flush_.exchange(true); }
 
   // Forces recovery at the next startup, because state that a clean shutdown guarantees could not be written.
-  void need_recovery() { needs_recovery_.store(true, std::memory_order_relaxed); }
+  void require_recovery() { needs_recovery_.store(true, std::memory_order_relaxed); }
   [[nodiscard]] bool needs_recovery() const { return needs_recovery_.load(std::memory_order_relaxed); }
 
   [[nodiscard]] Error offline_error() const {
@@ -84,10 +84,10 @@ class DirectoryHealth {
   std::function<void()> on_offline_;
   runtime::FilePtr run_file_;
   std::atomic<bool> offline_ = false;
-  std::atomic<bool> is_noted_ = false;
+  std::atomic<bool> is_failure_recorded_ = false;
   std::atomic<bool> needs_recovery_ = false;
   std::atomic<bool> has_failed_flush_ = false;
-  std::atomic<int64_t> room_bytes_ = INT64_MAX;
+  std::atomic<int64_t> free_bytes_ = INT64_MAX;
   std::atomic<int64_t> budget_spent_until_ms_ = 0;
 };
 

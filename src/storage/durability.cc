@@ -13,9 +13,9 @@ void Durability::open_at(Offset recovery_point, Offset durable_end, int64_t now_
   last_flush_ms_ = now_ms;
 }
 
-void Durability::note_commit(Offset end) { durable_end_ = std::max(durable_end_, end); }
+void Durability::on_commit(Offset end) { durable_end_ = std::max(durable_end_, end); }
 
-void Durability::note_flush(Offset end, int64_t now_ms) {
+void Durability::on_flush(Offset end, int64_t now_ms) {
   MOLDAU_ASSERT_MSG(end >= recovery_point_, "a flush must not move the recovery point backward");
   durable_end_ = std::max(durable_end_, end);
   // Startup derives the log end offset from the last record, so the recovery point must not fall in the gap.
@@ -23,14 +23,14 @@ void Durability::note_flush(Offset end, int64_t now_ms) {
   last_flush_ms_ = now_ms;
 }
 
-void Durability::note_truncation(Offset end, Offset records_end) {
+void Durability::on_truncation(Offset end, Offset records_end) {
   MOLDAU_ASSERT(records_end <= end);
   gap_ = {records_end, end};
   recovery_point_ = std::min(recovery_point_, records_end);
   durable_end_ = std::min(durable_end_, records_end);
 }
 
-void Durability::note_removal(Offset offset) {
+void Durability::on_removal(Offset offset) {
   if (offset > durable_end_) removed_below_ = offset;
 }
 

@@ -19,9 +19,9 @@ class Durability {
   // Sets the initial state when the log is opened.
   void open_at(Offset recovery_point, Offset durable_end, int64_t now_ms);
   // The records below `end` were flushed.
-  void note_commit(Offset end);
+  void on_commit(Offset end);
   // Everything below `end` was flushed: records, indexes, snapshots and directory entries.
-  void note_flush(Offset end, int64_t now_ms);
+  void on_flush(Offset end, int64_t now_ms);
   // Whether flush.ms has passed since the last flush.
   [[nodiscard]] bool is_flush_due(int64_t now_ms, int64_t flush_ms) const {
     return now_ms - last_flush_ms_ >= flush_ms;
@@ -29,13 +29,13 @@ class Durability {
 
   // The log was truncated to `end`. Its records end at `records_end`, which is below `end` if `end` fell inside a
   // batch, because the whole batch is removed.
-  void note_truncation(Offset end, Offset records_end);
+  void on_truncation(Offset end, Offset records_end);
 
   // Segments below `offset` were removed. Until the directory is synced, a power loss may resurrect them, as empty
   // files if they were never flushed.
-  void note_removal(Offset offset);
+  void on_removal(Offset offset);
   // Whether a flush starting at `from` must sync the directory to make segment removals durable.
-  [[nodiscard]] bool has_removals_behind(Offset from) const { return removed_below_ > from; }
+  [[nodiscard]] bool has_removals_after(Offset from) const { return removed_below_ > from; }
 
  private:
   // The unused offsets at the end of a log that was truncated mid-batch.

@@ -20,26 +20,28 @@ namespace moldau::storage {
 using protocol::RecordError;
 
 struct Error {
-  Error(protocol::ErrorCode with_code, std::string with_message, std::vector<RecordError> with_record_errors = {})
-      : code(with_code), message(std::move(with_message)), record_errors(std::move(with_record_errors)) {}
-  Error(protocol::BatchRejection rejected)  // NOLINT(google-explicit-constructor)
-      : code(rejected.code), message(std::move(rejected.message)), record_errors(std::move(rejected.record_errors)) {}
+  Error(protocol::ErrorCode error_code, std::string error_message, std::vector<RecordError> errors = {})
+      : code(error_code), message(std::move(error_message)), record_errors(std::move(errors)) {}
+  Error(protocol::BatchRejection rejection)  // NOLINT(google-explicit-constructor)
+      : code(rejection.code),
+        message(std::move(rejection.message)),
+        record_errors(std::move(rejection.record_errors)) {}
   // Maps an I/O error to kafka_storage_error. Implicit, so that MOLDAU_CO_TRY converts it.
   Error(const runtime::IoError& io)  // NOLINT(google-explicit-constructor)
       : code(protocol::ErrorCode::kafka_storage_error),
         message(io.message()),
         io_error_number(io.error_number),
-        is_shortage(io.is_shortage()) {}
+        is_resource_exhausted(io.is_resource_exhausted()) {}
 
   protocol::ErrorCode code;
   std::string message;
   std::vector<RecordError> record_errors;
-  int io_error_number = 0;   // the underlying errno; 0 if not an I/O error
-  bool is_shortage = false;  // runtime::IoError::is_shortage()
+  int io_error_number = 0;             // the underlying errno; 0 if not an I/O error
+  bool is_resource_exhausted = false;  // runtime::IoError::is_resource_exhausted()
 
-  [[nodiscard]] bool is_full_disk() const { return io_error_number == ENOSPC || io_error_number == EDQUOT; }
+  [[nodiscard]] bool is_disk_full() const { return io_error_number == ENOSPC || io_error_number == EDQUOT; }
   // Whether the disk is healthy and a retry may succeed.
-  [[nodiscard]] bool may_pass() const { return is_shortage || is_full_disk(); }
+  [[nodiscard]] bool is_transient() const { return is_resource_exhausted || is_disk_full(); }
 };
 
 template <class T = void>

@@ -31,14 +31,14 @@ runtime::task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, ui
 runtime::task<log_result<bool>> promote_future(Log& current, Log& future, const std::function<void()>& swap);
 
 // Whether `log` contains all of `other`, judging by offsets and leader epochs (KIP-101). Ignores log start offsets.
-[[nodiscard]] bool holds_all_of(const Log& log, const Log& other);
+[[nodiscard]] bool contains_all_of(const Log& log, const Log& other);
 
 // The choice between two logs that both have the partition's name, as after a crash during a swap. Both contain all
 // records acknowledged until then, and only the log in use since then may contain more.
-struct ChoiceOfTwo {
-  bool takes_other = false;
+struct LogChoice {
+  bool use_second = false;
   bool loses_records = false;  // the discarded log has records that the chosen log lacks; a crash cannot cause this
 };
-[[nodiscard]] ChoiceOfTwo choose_of_two(const Log& one, const Log& other, bool prefers_other);
+[[nodiscard]] LogChoice choose_log(const Log& first, const Log& second, bool prefer_second);
 
 }  // namespace moldau::storage

@@ -29,7 +29,7 @@ class CommitMember {
 
  private:
   friend class GroupCommit;
-  bool waits_for_round_ = false;
+  bool is_queued_ = false;
 };
 using CommitMemberPtr = std::shared_ptr<CommitMember>;
 
@@ -42,7 +42,7 @@ struct GroupCommitMetrics {
 class GroupCommit {
  public:
   // Up to this many files are synced individually.
-  static constexpr size_t files_synced_alone = 8;
+  static constexpr size_t max_individual_syncs = 8;
 
   GroupCommit(runtime::FileSystem& files, DirectoryHealthPtr health, GroupCommitMetrics metrics)
       : files_(files), health_(std::move(health)), metrics_(metrics) {}

@@ -8,7 +8,7 @@ namespace moldau::storage::test {
 namespace {
 
 struct Member : CommitMember {
-  explicit Member(Log& of) : log_(of) {}
+  explicit Member(Log& log) : log_(log) {}
   [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log_}; }
   void on_commit(const log_result<>& outcome) override { outcomes.push_back(outcome.has_value()); }
   Log& log_;
@@ -29,15 +29,15 @@ struct CommitWorld : LogWorld {
   explicit CommitWorld(int count) {
     environment.disk.files["/data/meta.properties"] = std::make_shared<MemoryFileSystem::Node>();
     for (int i = 0; i < count; ++i) {
-      LogOptions made = options();
-      made.partition = i;
-      made.directory = "/data/t-" + std::to_string(i);
-      logs.push_back(std::move(*now(Log::open(std::move(made)))));
+      LogOptions log_options = options();
+      log_options.partition = i;
+      log_options.directory = "/data/t-" + std::to_string(i);
+      logs.push_back(std::move(*now(Log::open(std::move(log_options)))));
       members.push_back(std::make_shared<Member>(*logs.back()));
     }
   }
   ~CommitWorld() {
-    for (const auto& each : logs) now(each->abandon());
+    for (const auto& partition_log : logs) now(partition_log->abandon());
   }
   void append(size_t index) {
     Bytes batch = batch_of(3);
@@ -108,11 +108,11 @@ TEST(GroupCommit, concurrent_truncation_voids_the_commit) {
   Log& log = *world.logs[0];
   world.append(0);
   world.append(0);
-  const auto begun = now(log.begin_commit());
-  ASSERT_TRUE(begun);
+  const auto pending = now(log.begin_commit());
+  ASSERT_TRUE(pending);
   ASSERT_TRUE(now(log.truncate_to(Offset(3))));
   world.append(0);
-  log.end_commit(*begun);
+  log.end_commit(*pending);
   EXPECT_EQ(log.durable_end_offset(), Offset(0));
 }
 

@@ -10,7 +10,7 @@
 
 namespace moldau::storage {
 
-ByteView without_room(ByteView index, size_t entry_bytes) {
+ByteView without_preallocation(ByteView index, size_t entry_bytes) {
   const auto is_zero = [](std::byte byte) { return byte == std::byte{0}; };
   while (index.size() >= entry_bytes && std::ranges::all_of(index.last(entry_bytes), is_zero))
     index = index.first(index.size() - entry_bytes);
@@ -19,15 +19,15 @@ ByteView without_room(ByteView index, size_t entry_bytes) {
 
 IndexCheck::IndexCheck(Offset base_offset, Bytes offset_index, Bytes time_index) {
   if (offset_index.size() % OffsetIndex::entry_size != 0)
-    offset_fault_ = "file size is not a multiple of the entry size";
-  if (time_index.size() % TimeIndex::entry_size != 0) time_fault_ = "file size is not a multiple of the entry size";
+    offset_error_ = "file size is not a multiple of the entry size";
+  if (time_index.size() % TimeIndex::entry_size != 0) time_error_ = "file size is not a multiple of the entry size";
   for (size_t at = 0; at + OffsetIndex::entry_size <= offset_index.size(); at += OffsetIndex::entry_size) {
     const PositionEntry entry{base_offset + load_be<int32_t>(offset_index.data() + at),
                               load_be<uint32_t>(offset_index.data() + at + 4)};
     if (!positions_.empty() &&
         (entry.offset <= positions_.back().offset || entry.position <= positions_.back().position) &&
-        offset_fault_.empty())
-      offset_fault_ = fmt::format("out-of-order entry: offset {} at position {} follows offset {} at position {}",
+        offset_error_.empty())
+      offset_error_ = fmt::format("out-of-order entry: offset {} at position {} follows offset {} at position {}",
                                   entry.offset, entry.position, positions_.back().offset, positions_.back().position);
     positions_.push_back(entry);
   }
@@ -35,8 +35,8 @@ IndexCheck::IndexCheck(Offset base_offset, Bytes offset_index, Bytes time_index)
     const TimeEntry entry{load_be<int64_t>(time_index.data() + at),
                           base_offset + load_be<int32_t>(time_index.data() + at + 8)};
     if (!times_.empty() && (entry.timestamp_ms < times_.back().timestamp_ms || entry.offset < times_.back().offset) &&
-        time_fault_.empty())
-      time_fault_ = fmt::format("out-of-order entry: timestamp {} at offset {} follows timestamp {} at offset {}",
+        time_error_.empty())
+      time_error_ = fmt::format("out-of-order entry: timestamp {} at offset {} follows timestamp {} at offset {}",
                                 entry.timestamp_ms, entry.offset, times_.back().timestamp_ms, times_.back().offset);
     times_.push_back(entry);
   }
@@ -51,48 +51,48 @@ std::optional<Offset> IndexCheck::lost_offset(uint64_t size, Offset end, Offset 
   return std::nullopt;
 }
 
-void IndexCheck::take(const protocol::RecordBatchHeader& batch, uint64_t position) {
+void IndexCheck::add_batch(const protocol::RecordBatchHeader& batch, uint64_t position) {
   max_timestamp_ms_ = std::max(max_timestamp_ms_, batch.max_timestamp_ms);
   while (next_position_ < positions_.size() && positions_[next_position_].position < position) ++next_position_;
   if (next_position_ < positions_.size() && positions_[next_position_].position == position) {
     PositionEntry& entry = positions_[next_position_++];
     // Older Kafka versions may have indexed the last offset of several batches that were appended together.
-    entry.is_met = batch.last_offset() <= entry.offset;
-    if (!entry.is_met && offset_fault_.empty())
-      offset_fault_ = fmt::format("offset {} points to position {}, but the batch there ends at offset {}",
+    entry.is_matched = batch.last_offset() <= entry.offset;
+    if (!entry.is_matched && offset_error_.empty())
+      offset_error_ = fmt::format("offset {} points to position {}, but the batch there ends at offset {}",
                                   entry.offset, position, batch.last_offset());
   }
   while (next_time_ < times_.size() && times_[next_time_].offset <= batch.last_offset()) {
     TimeEntry& entry = times_[next_time_++];
-    entry.is_met = true;
+    entry.is_matched = true;
     if (entry.timestamp_ms >= 0 && entry.offset >= batch.base_offset && entry.timestamp_ms != batch.max_timestamp_ms &&
-        time_fault_.empty())
-      time_fault_ = fmt::format("offset {} is indexed with timestamp {}, but its batch has {}", entry.offset,
+        time_error_.empty())
+      time_error_ = fmt::format("offset {} is indexed with timestamp {}, but its batch has {}", entry.offset,
                                 entry.timestamp_ms, batch.max_timestamp_ms);
   }
 }
 
-void IndexCheck::finish(const std::vector<DamagedRange>& damage, Offset end, Offset limit) {
-  if (offset_fault_.empty() && !positions_.empty() && positions_.back().offset >= limit)
-    offset_fault_ = fmt::format("offset {} is out of range (must be below {})", positions_.back().offset, limit);
-  const auto is_damaged_at = [&](uint32_t position) {
+void IndexCheck::finish(const std::vector<CorruptRange>& corrupt_ranges, Offset end, Offset limit) {
+  if (offset_error_.empty() && !positions_.empty() && positions_.back().offset >= limit)
+    offset_error_ = fmt::format("offset {} is out of range (must be below {})", positions_.back().offset, limit);
+  const auto is_corrupt_at = [&](uint32_t position) {
     return std::ranges::any_of(
-        damage, [&](const DamagedRange& range) { return position >= range.begin && position <= range.end; });
+        corrupt_ranges, [&](const CorruptRange& range) { return position >= range.begin && position <= range.end; });
   };
   for (const PositionEntry& entry : positions_)
-    if (!entry.is_met && offset_fault_.empty() && !is_damaged_at(entry.position))
-      offset_fault_ =
+    if (!entry.is_matched && offset_error_.empty() && !is_corrupt_at(entry.position))
+      offset_error_ =
           fmt::format("offset {} points to position {}, which is not a batch boundary", entry.offset, entry.position);
   for (const TimeEntry& entry : times_) {
-    const bool is_lost = std::ranges::any_of(damage, [&](const DamagedRange& range) {
+    const bool is_lost = std::ranges::any_of(corrupt_ranges, [&](const CorruptRange& range) {
       return entry.offset >= range.first_offset && entry.offset < range.end_offset;
     });
-    if (!entry.is_met && entry.timestamp_ms >= 0 && entry.offset >= end && !is_lost && time_fault_.empty())
-      time_fault_ = fmt::format("offset {} with timestamp {} is not in the segment", entry.offset, entry.timestamp_ms);
+    if (!entry.is_matched && entry.timestamp_ms >= 0 && entry.offset >= end && !is_lost && time_error_.empty())
+      time_error_ = fmt::format("offset {} with timestamp {} is not in the segment", entry.offset, entry.timestamp_ms);
   }
 }
 
-std::string transaction_index_fault(ByteView bytes, Offset base_offset, Offset limit) {
+std::string transaction_index_error(ByteView bytes, Offset base_offset, Offset limit) {
   if (bytes.size() % TransactionIndex::entry_size != 0) return "file size is not a multiple of the entry size";
   Offset previous = base_offset - 1;
   for (size_t at = 0; at < bytes.size(); at += TransactionIndex::entry_size) {

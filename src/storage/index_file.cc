@@ -18,7 +18,7 @@ task<io_result<bool>> IndexFile::load(std::string path) {
   exists_ = status.has_value();
   const uint64_t size_bytes = exists_ ? status->size_bytes : 0;
   written_ = static_cast<uint32_t>(size_bytes / entry_size_);
-  is_ragged_ = size_bytes % entry_size_ != 0;
+  has_partial_entry_ = size_bytes % entry_size_ != 0;
   co_return true;
 }
 
@@ -26,12 +26,12 @@ void IndexFile::start_empty() {
   written_ = 0;
   pending_.clear();
   is_loaded_ = true;
-  is_ragged_ = false;
-  is_stretched_ = true;
+  has_partial_entry_ = false;
+  is_preallocated_ = true;
 }
 
 task<io_result<FilePtr>> IndexFile::file(std::string path, OpenMode mode) {
-  if (FilePtr open = slot_.if_open()) return runtime::ready(io_result<FilePtr>(std::move(open)));
+  if (FilePtr handle = slot_.if_open()) return runtime::ready(io_result<FilePtr>(std::move(handle)));
   return slot_.open(std::move(path), mode);
 }
 
@@ -42,15 +42,15 @@ void IndexFile::append(ByteView entry) {
 
 task<io_result<>> IndexFile::write_pending(std::string path, uint64_t full_size_bytes) {
   if (pending_.empty() && exists_) co_return io_result<>{};
-  MOLDAU_CO_TRY(const FilePtr open, co_await file(std::move(path), OpenMode::create));
-  if (!is_stretched_ || !exists_) {
-    if (full_size_bytes > uint64_t{written_} * entry_size_) MOLDAU_CO_CHECK(co_await open->truncate(full_size_bytes));
-    is_stretched_ = true;
+  MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::create));
+  if (!is_preallocated_ || !exists_) {
+    if (full_size_bytes > uint64_t{written_} * entry_size_) MOLDAU_CO_CHECK(co_await handle->truncate(full_size_bytes));
+    is_preallocated_ = true;
     exists_ = true;
   }
   if (!pending_.empty()) {
     const ByteView parts[] = {pending_};
-    MOLDAU_CO_CHECK(co_await open->write_at(uint64_t{written_} * entry_size_, parts));
+    MOLDAU_CO_CHECK(co_await handle->write_at(uint64_t{written_} * entry_size_, parts));
     written_ += static_cast<uint32_t>(pending_.size() / entry_size_);
     pending_.clear();
   }
@@ -68,9 +68,10 @@ task<io_result<>> IndexFile::read(std::string path, uint32_t from, uint32_t coun
   }
   if (in_file == 0) co_return io_result<>{};
   std::string name = path;
-  MOLDAU_CO_TRY(const FilePtr open, co_await file(std::move(path), OpenMode::read_write));
-  MOLDAU_CO_TRY(const size_t got, co_await open->read_at(uint64_t{from} * entry_size_, into.first(file_bytes)));
-  if (got != file_bytes) co_return fail(runtime::IoError{EIO, "read", std::move(name)});
+  MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::read_write));
+  MOLDAU_CO_TRY(const size_t bytes_read,
+                co_await handle->read_at(uint64_t{from} * entry_size_, into.first(file_bytes)));
+  if (bytes_read != file_bytes) co_return fail(runtime::IoError{EIO, "read", std::move(name)});
   co_return io_result<>{};
 }
 
@@ -83,29 +84,29 @@ task<io_result<>> IndexFile::truncate(std::string path, uint32_t entries_kept) {
   pending_.clear();
   written_ = entries_kept;
   // The removed entries must read as zeros again, so truncate now and let the next write preallocate.
-  MOLDAU_CO_TRY(const FilePtr open, co_await file(std::move(path), OpenMode::read_write));
-  MOLDAU_CO_CHECK(co_await open->truncate(uint64_t{written_} * entry_size_));
-  is_stretched_ = false;
+  MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::read_write));
+  MOLDAU_CO_CHECK(co_await handle->truncate(uint64_t{written_} * entry_size_));
+  is_preallocated_ = false;
   co_return io_result<>{};
 }
 
 task<io_result<>> IndexFile::trim(std::string path) {
-  if (!is_stretched_ && exists_ && pending_.empty() && !is_ragged_) co_return io_result<>{};
-  MOLDAU_CO_TRY(const FilePtr open, co_await file(std::move(path), OpenMode::create));
+  if (!is_preallocated_ && exists_ && pending_.empty() && !has_partial_entry_) co_return io_result<>{};
+  MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::create));
   exists_ = true;
   if (!pending_.empty()) {
     const ByteView parts[] = {pending_};
-    MOLDAU_CO_CHECK(co_await open->write_at(uint64_t{written_} * entry_size_, parts));
+    MOLDAU_CO_CHECK(co_await handle->write_at(uint64_t{written_} * entry_size_, parts));
     written_ += static_cast<uint32_t>(pending_.size() / entry_size_);
     Bytes().swap(pending_);
   }
-  MOLDAU_CO_CHECK(co_await open->truncate(uint64_t{written_} * entry_size_));
-  is_stretched_ = false;
-  is_ragged_ = false;
+  MOLDAU_CO_CHECK(co_await handle->truncate(uint64_t{written_} * entry_size_));
+  is_preallocated_ = false;
+  has_partial_entry_ = false;
   co_return io_result<>{};
 }
 
-task<io_result<FilePtr>> IndexFile::settle(std::string path, uint64_t full_size_bytes) {
+task<io_result<FilePtr>> IndexFile::prepare_flush(std::string path, uint64_t full_size_bytes) {
   if (!is_loaded_) co_return FilePtr{};
   MOLDAU_CO_CHECK(co_await write_pending(path, full_size_bytes));
   co_return co_await file(std::move(path), OpenMode::read_write);
@@ -114,7 +115,7 @@ task<io_result<FilePtr>> IndexFile::settle(std::string path, uint64_t full_size_
 task<io_result<>> IndexFile::keep_open(std::string path) {
   MOLDAU_ASSERT(is_loaded_);
   if (!exists_) co_return io_result<>{};
-  MOLDAU_CO_TRY(const FilePtr open, co_await file(std::move(path), OpenMode::read_write));
+  MOLDAU_CO_TRY(const FilePtr handle, co_await file(std::move(path), OpenMode::read_write));
   slot_.keep_open();
   co_return io_result<>{};
 }

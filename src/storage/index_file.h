@@ -23,11 +23,11 @@ class IndexFile {
   // entry is ignored and reported by has_partial_entry(). Returns false if another task loaded the index first. The
   // owner calls mark_loaded() after reading the entries that it caches; until then, other tasks load the index too.
   runtime::task<runtime::io_result<bool>> load(std::string path);
-  void note_loaded() { is_loaded_ = true; }
+  void mark_loaded() { is_loaded_ = true; }
   // For a file that is known to be new or is about to be rebuilt.
   void start_empty();
   [[nodiscard]] bool is_loaded() const { return is_loaded_; }
-  [[nodiscard]] bool is_ragged() const { return is_ragged_; }
+  [[nodiscard]] bool has_partial_entry() const { return has_partial_entry_; }
 
   [[nodiscard]] uint32_t entries() const { return written_ + static_cast<uint32_t>(pending_.size() / entry_size_); }
 
@@ -42,14 +42,14 @@ class IndexFile {
   // Keeps only the first `entries` entries.
   runtime::task<runtime::io_result<>> truncate(std::string path, uint32_t entries);
   // Declares that the file holds only zeros after the first `entries` entries. The next trim() removes the zeros.
-  void keep_written(uint32_t entries) {
+  void set_entry_count(uint32_t entries) {
     written_ = entries;
-    is_stretched_ = true;
+    is_preallocated_ = true;
   }
   // Writes the buffered entries and truncates the file to its entries. Creates the file if it is missing.
   runtime::task<runtime::io_result<>> trim(std::string path);
   // Writes the buffered entries and returns the file for the caller to sync; null if the index was never loaded.
-  runtime::task<runtime::io_result<runtime::FilePtr>> settle(std::string path, uint64_t full_size_bytes);
+  runtime::task<runtime::io_result<runtime::FilePtr>> prepare_flush(std::string path, uint64_t full_size_bytes);
   // Opens the file, if there is one, and keeps it open (CachedFile::keep_open).
   runtime::task<runtime::io_result<>> keep_open(std::string path);
   void close() { slot_.close(); }
@@ -63,8 +63,8 @@ class IndexFile {
   uint32_t entry_size_;
   uint32_t written_ = 0;  // entries in the file
   bool is_loaded_ = false;
-  bool is_ragged_ = false;
-  bool is_stretched_ = false;  // the file may be longer than its entries
+  bool has_partial_entry_ = false;
+  bool is_preallocated_ = false;  // the file may be longer than its entries
   bool exists_ = false;
   Bytes pending_;
 };

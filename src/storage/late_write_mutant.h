@@ -11,7 +11,7 @@
 
 namespace moldau::storage {
 
-inline runtime::task<> write_after_a_while(runtime::FilePtr file, uint64_t position, Bytes bytes) {
+inline runtime::task<> write_after_delay(runtime::FilePtr file, uint64_t position, Bytes bytes) {
   co_await runtime::sleep_ms(20);
   const ByteView parts[] = {bytes};
   if (const auto written = co_await file->write_at(position, parts); !written)
@@ -19,10 +19,10 @@ inline runtime::task<> write_after_a_while(runtime::FilePtr file, uint64_t posit
 }
 
 inline void write_late(runtime::FilePtr file, uint64_t position, std::span<const ByteView> parts) {
-  static auto* const late = new runtime::Scope;
+  static auto* const scope = new runtime::Scope;
   Bytes bytes;
   for (const ByteView part : parts) bytes.insert(bytes.end(), part.begin(), part.end());
-  late->spawn(write_after_a_while(std::move(file), position, std::move(bytes)));
+  scope->spawn(write_after_delay(std::move(file), position, std::move(bytes)));
 }
 
 }  // namespace moldau::storage

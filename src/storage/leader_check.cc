@@ -21,8 +21,8 @@ protocol::ValidationSettings settings_of(const LogConfig& config) {
 
 }  // namespace
 
-LeaderCheck::LeaderCheck(MutableByteView batch, const LeaderAppend& append, const LogConfig& config,
-                         Offset first_offset, int64_t clock_ms, size_t batch_memory_bytes)
+LeaderValidator::LeaderValidator(MutableByteView batch, const LeaderAppend& append, const LogConfig& config,
+                                 Offset first_offset, int64_t clock_ms, size_t batch_memory_bytes)
     : batch_(batch),
       origin_(append.origin),
       settings_(settings_of(config)),
@@ -33,41 +33,41 @@ LeaderCheck::LeaderCheck(MutableByteView batch, const LeaderAppend& append, cons
   settings_.batch_memory_bytes = batch_memory_bytes;
 }
 
-bool LeaderCheck::uses_codec() const {
+bool LeaderValidator::uses_codec() const {
   return protocol::read_batch_header(batch_).codec() != protocol::Codec::none ||
          settings_.codec.value_or(protocol::Codec::none) != protocol::Codec::none;
 }
 
-std::optional<LeaderCheck::Verdict> LeaderCheck::check_if_small() const {
-  auto verdict = protocol::validate_small_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_);
-  if (verdict && records_check_ != nullptr) verdict = with_records_check(std::move(*verdict));
-  return verdict;
+std::optional<LeaderValidator::ValidationResult> LeaderValidator::validate_if_small() const {
+  auto validation = protocol::validate_small_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_);
+  if (validation && records_check_ != nullptr) validation = with_records_check(std::move(*validation));
+  return validation;
 }
 
-LeaderCheck::Verdict LeaderCheck::check() const {
+LeaderValidator::ValidationResult LeaderValidator::validate() const {
   return with_records_check(protocol::validate_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_));
 }
 
-LeaderCheck::Verdict LeaderCheck::with_records_check(Verdict verdict) const {
-  if (verdict && records_check_ != nullptr)
-    MOLDAU_CHECK((*records_check_)(verdict->rewritten ? ByteView(*verdict->rewritten) : ByteView(batch_)));
-  return verdict;
+LeaderValidator::ValidationResult LeaderValidator::with_records_check(ValidationResult validation) const {
+  if (validation && records_check_ != nullptr)
+    MOLDAU_CHECK((*records_check_)(validation->rewritten ? ByteView(*validation->rewritten) : ByteView(batch_)));
+  return validation;
 }
 
-void LeaderCheck::take(protocol::ValidatedBatch valid, PreparedAppend& prepared) const {
+void LeaderValidator::prepare_append(protocol::ValidatedBatch validated, PreparedAppend& prepared) const {
   MutableByteView bytes = batch_;
-  if (valid.rewritten) {
-    prepared.rewritten = std::move(*valid.rewritten);
+  if (validated.rewritten) {
+    prepared.rewritten = std::move(*validated.rewritten);
     bytes = prepared.rewritten;
   }
   prepared.bytes = bytes;
-  prepared.single = protocol::read_batch_header(bytes);
-  prepared.batches = std::span(&prepared.single, 1);
-  prepared.first_offset = prepared.single.base_offset;
-  prepared.last_offset = prepared.single.last_offset();
-  prepared.max_timestamp_ms = prepared.single.max_timestamp_ms;
+  prepared.single_header = protocol::read_batch_header(bytes);
+  prepared.batches = std::span(&prepared.single_header, 1);
+  prepared.first_offset = prepared.single_header.base_offset;
+  prepared.last_offset = prepared.single_header.last_offset();
+  prepared.max_timestamp_ms = prepared.single_header.max_timestamp_ms;
   if (settings_.timestamp_type == protocol::TimestampType::log_append_time)
-    prepared.log_append_time_ms = prepared.single.max_timestamp_ms;
+    prepared.log_append_time_ms = prepared.single_header.max_timestamp_ms;
 }
 
 }  // namespace moldau::storage

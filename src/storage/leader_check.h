@@ -11,26 +11,26 @@
 
 namespace moldau::storage {
 
-class LeaderCheck {
+class LeaderValidator {
  public:
-  using Verdict = result<protocol::ValidatedBatch, protocol::BatchRejection>;
+  using ValidationResult = result<protocol::ValidatedBatch, protocol::BatchRejection>;
 
   // Successful validation modifies `batch` in place.
-  LeaderCheck(MutableByteView batch, const LeaderAppend& append, const LogConfig& config, Offset first_offset,
-              int64_t clock_ms, size_t batch_memory_bytes);
+  LeaderValidator(MutableByteView batch, const LeaderAppend& append, const LogConfig& config, Offset first_offset,
+                  int64_t clock_ms, size_t batch_memory_bytes);
 
   // Whether validation has to decompress or compress the batch.
   [[nodiscard]] bool uses_codec() const;
 
   // Returns null and leaves the batch unchanged if validation would stall the shard.
-  [[nodiscard]] std::optional<Verdict> check_if_small() const;
+  [[nodiscard]] std::optional<ValidationResult> validate_if_small() const;
   // Accesses only the batch, so it may run on any thread.
-  [[nodiscard]] Verdict check() const;
+  [[nodiscard]] ValidationResult validate() const;
   // Prepares a validated batch for writing.
-  void take(protocol::ValidatedBatch valid, PreparedAppend& prepared) const;
+  void prepare_append(protocol::ValidatedBatch validated, PreparedAppend& prepared) const;
 
  private:
-  [[nodiscard]] Verdict with_records_check(Verdict verdict) const;
+  [[nodiscard]] ValidationResult with_records_check(ValidationResult validation) const;
 
   MutableByteView batch_;
   AppendOrigin origin_;

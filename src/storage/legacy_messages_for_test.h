@@ -21,24 +21,24 @@ struct LegacyMessage {
 };
 
 inline Bytes encode(const LegacyMessage& message, std::optional<ByteView> value) {
-  const auto write = [](protocol::Writer& to, std::optional<ByteView> bytes) {
-    to.int32(bytes ? static_cast<int32_t>(bytes->size()) : -1);
-    if (bytes) to.raw(*bytes);
+  const auto write = [](protocol::Writer& writer, std::optional<ByteView> bytes) {
+    writer.int32(bytes ? static_cast<int32_t>(bytes->size()) : -1);
+    if (bytes) writer.raw(*bytes);
   };
-  protocol::Writer covered;
-  covered.int8(message.magic);
-  covered.int8(message.attributes);
-  if (message.magic == 1) covered.int64(message.timestamp_ms);
-  write(covered, message.key ? std::optional(as_bytes(*message.key)) : std::nullopt);
-  write(covered, value);
-  const Bytes body = covered.take();
-  protocol::Writer whole;
-  whole.int64(message.offset);
-  whole.int32(static_cast<int32_t>(body.size() + 4));
-  whole.uint32(
+  protocol::Writer body_writer;
+  body_writer.int8(message.magic);
+  body_writer.int8(message.attributes);
+  if (message.magic == 1) body_writer.int64(message.timestamp_ms);
+  write(body_writer, message.key ? std::optional(as_bytes(*message.key)) : std::nullopt);
+  write(body_writer, value);
+  const Bytes body = body_writer.take();
+  protocol::Writer message_writer;
+  message_writer.int64(message.offset);
+  message_writer.int32(static_cast<int32_t>(body.size() + 4));
+  message_writer.uint32(
       static_cast<uint32_t>(crc32(0, reinterpret_cast<const Bytef*>(body.data()), static_cast<uInt>(body.size()))));
-  whole.raw(body);
-  return whole.take();
+  message_writer.raw(body);
+  return message_writer.take();
 }
 inline Bytes encode(const LegacyMessage& message) {
   return encode(message, message.value ? std::optional(as_bytes(*message.value)) : std::nullopt);

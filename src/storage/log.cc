@@ -35,11 +35,11 @@ void Log::check_offsets() const {
 task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport* report) {
   if (options.health->is_offline()) co_return fail(options.health->offline_error());
   std::unique_ptr<Log> log(new Log(std::move(options)));
-  LoadReport own_report;
-  auto opened = co_await log->load(report != nullptr ? *report : own_report);
+  LoadReport local_report;
+  auto opened = co_await log->load(report != nullptr ? *report : local_report);
   if (opened) opened = co_await log->check_skimmed_batches();
   if (!opened) {
-    log->state_.options.health->note(opened.error());
+    log->state_.options.health->handle_error(opened.error());
     co_await log->abandon();
     co_return fail(std::move(opened.error()));
   }
@@ -52,8 +52,8 @@ task<log_result<>> Log::load(LoadReport& report) {
   MOLDAU_CO_TRY(const Offset end, co_await loader.load());
   set_end(end);
   // A corrupt log may have different records at these offsets, so the checkpointed high watermark does not apply.
-  update_high_watermark(damage().is_any() ? Offset(0) : state_.options.high_watermark);
-  if (state_.options.seal && !damage().is_any()) caught_up_ = state_.options.seal->caught_up;
+  update_high_watermark(corruption().is_corrupt() ? Offset(0) : state_.options.high_watermark);
+  if (state_.options.seal && !corruption().is_corrupt()) caught_up_ = state_.options.seal->caught_up;
   update_first_unstable();
   check_offsets();
   co_return log_result<>{};
@@ -81,11 +81,11 @@ LogSeal Log::seal() const {
           .committed_epoch = state_.epochs.epoch_of(high_watermark_.offset - 1).value_or(no_leader_epoch),
           .epochs_crc = state_.epochs_crc(end_.offset),
           .caught_up = config().is_compacted && caught_up_.at_ms >= 0
-                           ? CaughtUp{caught_up_.at_ms / step_ms * step_ms, caught_up_.delete_retention_ms}
-                           : CaughtUp{},
+                           ? LastCaughtUp{caught_up_.at_ms / step_ms * step_ms, caught_up_.delete_retention_ms}
+                           : LastCaughtUp{},
           .snapshot = state_.producers.newest_snapshot(),
-          .damage = state_.damage,
-          .active = active().facts()};
+          .corruption = state_.corruption,
+          .active = active().summary()};
 }
 
 bool Log::was_recently_caught_up() const {
@@ -93,24 +93,25 @@ bool Log::was_recently_caught_up() const {
          expiry_now_ms() - caught_up_.at_ms <= std::min(caught_up_.delete_retention_ms, config().delete_retention_ms);
 }
 
-void Log::set_records_end(bool records_end) {
-  const bool begins = records_end && !records_end_;
-  records_end_ = records_end;
+void Log::set_persist_end_offset(bool enabled) {
+  const bool is_newly_enabled = enabled && !persist_end_offset_;
+  persist_end_offset_ = enabled;
   // An ISR shrink commits records that were appended earlier, so persist the current end offset too.
-  if (begins && end_.offset > high_watermark_.offset && !is_closed_) background_.spawn(record_end_in_background());
+  if (is_newly_enabled && end_.offset > high_watermark_.offset && !is_closed_)
+    background_.spawn(persist_end_in_background());
 }
 
-task<> Log::record_end_in_background() {
+task<> Log::persist_end_in_background() {
   const Held held = co_await mutex_.lock();
-  if (!is_closed_ && !is_offline()) co_await state_.write_end(held, active().layout().end_offset);
+  if (!is_closed_ && !is_offline()) co_await state_.write_end_file(held, active().layout().end_offset);
 }
 
 // --- offsets ---
 
-void Log::set_high_watermark(Place to) {
+void Log::set_high_watermark(OffsetMetadata to) {
   MOLDAU_ASSERT(to.offset >= state_.log_start && to.offset <= end_.offset);
   high_watermark_ = to;
-  state_.producers.high_watermark_moved(to.offset);
+  state_.producers.on_high_watermark_updated(to.offset);
   update_first_unstable();
 }
 
@@ -127,7 +128,7 @@ void Log::update_first_unstable() {
   if (first) first = std::max(*first, state_.log_start);
   if (first == first_unstable_) return;
   first_unstable_ = first;
-  unstable_place_ = {first.value_or(Offset{0})};
+  first_unstable_metadata_ = {first.value_or(Offset{0})};
 }
 
 Offset Log::last_stable_offset() const {
@@ -145,7 +146,8 @@ task<log_result<>> Log::assign_epoch_start(LeaderEpoch epoch, Offset start_offse
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   const Locked held(*this, co_await mutex_.lock());
   if (state_.epochs.assign(epoch, start_offset)) state_.epochs_changed = true;
-  if (auto written = co_await state_.write_epochs(held); !written) co_return fail(noted(std::move(written.error())));
+  if (auto written = co_await state_.write_epochs(held); !written)
+    co_return fail(handle_error(std::move(written.error())));
   co_return log_result<>{};
 }
 
@@ -161,23 +163,23 @@ std::vector<ActiveProducer> Log::active_producers() const {
 task<log_result<>> Log::take_producer_snapshot() {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   const Locked held(*this, co_await mutex_.lock());
-  co_await list_aborts(state_, held);
+  co_await record_aborts_in_manifest(state_, held);
   auto written = co_await state_.producers.write_snapshot(held, true);
-  if (!written) co_return fail(noted(std::move(written.error())));
+  if (!written) co_return fail(handle_error(std::move(written.error())));
   co_return log_result<>{};
 }
 
 task<log_result<>> Log::assign_topic_id(Uuid topic_id) {
-  std::optional<Uuid>& own = state_.options.topic_id;
-  if (own && *own != topic_id)
+  std::optional<Uuid>& current_id = state_.options.topic_id;
+  if (current_id && *current_id != topic_id)
     co_return fail(Error(protocol::ErrorCode::inconsistent_topic_id,
-                         fmt::format("{} belongs to topic id {}, not {}", directory(), *own, topic_id)));
-  if (own) co_return log_result<>{};
+                         fmt::format("{} belongs to topic id {}, not {}", directory(), *current_id, topic_id)));
+  if (current_id) co_return log_result<>{};
   const Locked held(*this, co_await mutex_.lock());
   const std::string path = fmt::format("{}/{}", directory(), partition_metadata_file);
   auto written = co_await runtime::write_file_atomically(files(), path, encode_partition_metadata(topic_id));
-  if (!written) co_return fail(noted(Error(written.error())));
-  own = topic_id;
+  if (!written) co_return fail(handle_error(Error(written.error())));
+  current_id = topic_id;
   co_return log_result<>{};
 }
 
@@ -193,16 +195,16 @@ task<log_result<>> Log::close() {
     for (const auto& [base, segment] : state_.segments) segment->close_files();
     co_return fail(state_.options.health->offline_error());
   }
-  auto written = co_await write_what_a_stop_leaves(held);
+  auto written = co_await write_shutdown_state(held);
   if (written) co_return written;
-  state_.options.health->need_recovery();
+  state_.options.health->require_recovery();
   for (const auto& [base, segment] : state_.segments) segment->close_files();
-  co_return fail(noted(std::move(written.error())));
+  co_return fail(handle_error(std::move(written.error())));
 }
 
-task<log_result<>> Log::write_what_a_stop_leaves(const Held& held) {
-  const bool has_settled_damage = !state_.damage_reason.empty() && !state_.damage.needs_truncation();
-  if (state_.has_unlisted_aborts() || has_settled_damage) co_await state_.write_manifest(held);
+task<log_result<>> Log::write_shutdown_state(const Held& held) {
+  const bool has_resolved_corruption = !state_.corruption_reason.empty() && !state_.corruption.needs_truncation();
+  if (state_.has_unlisted_aborts() || has_resolved_corruption) co_await state_.write_manifest(held);
   MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(held, true));
   for (const auto& [base, segment] : state_.segments) MOLDAU_CO_CHECK(co_await segment->close());
   co_return log_result<>{};
@@ -223,10 +225,10 @@ task<log_result<>> Log::rename_directory(std::string name) {
   const auto kind = parse_partition_directory(name);
   const DirectoryHealthPtr health = state_.options.health;
   if (kind && (kind->kind == PartitionDirectoryKind::deleted || kind->kind == PartitionDirectoryKind::stray))
-    state_.options.health = DirectoryHealth::of_deleted_log(health->path());
+    state_.options.health = DirectoryHealth::for_deleted_log(health->path());
   if (auto renamed = co_await files().rename(state_.options.directory, to); !renamed) {
     state_.options.health = health;
-    co_return fail(noted(Error(renamed.error())));
+    co_return fail(handle_error(Error(renamed.error())));
   }
   state_.options.directory = std::move(to);
   for (LogState::DeletedFile& file : state_.deleted_files)

@@ -25,8 +25,8 @@
 
 namespace moldau::storage {
 
-struct Examination;
-struct ExaminationTerms;
+struct SegmentVerificationResult;
+struct SegmentVerificationOptions;
 struct PreparedAppend;
 
 class Log {
@@ -79,7 +79,7 @@ class Log {
     return state_.producers.is_verified(id, guard);
   }
   // Call when this log replaces `current`, so that its verification guards stay valid.
-  void take_verifications_of(const Log& current) { state_.producers.take_verifications_of(current.producers()); }
+  void adopt_verifications(const Log& current) { state_.producers.adopt_verifications(current.producers()); }
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const {
     return state_.producers.has_ongoing_transaction(id, epoch);
   }
@@ -101,14 +101,14 @@ class Log {
   // For ListOffsets: the first record with a timestamp of at least `timestamp_ms`, or the offset for a sentinel
   // timestamp; null if there is none. latest_timestamp yields the log end offset; the caller applies the high watermark
   // and isolation level.
-  runtime::task<log_result<std::optional<FoundOffset>>> offset_for_timestamp(int64_t timestamp_ms);
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> offset_for_timestamp(int64_t timestamp_ms);
 
   // --- leader epochs ---
   [[nodiscard]] std::optional<LeaderEpoch> latest_epoch() const;
   [[nodiscard]] const LeaderEpochs& leader_epochs() const { return state_.epochs; }
   // Null if the epoch is unknown (the undefined end offset of KIP-320).
   [[nodiscard]] std::optional<EpochEnd> end_offset_for_epoch(LeaderEpoch epoch) const {
-    return state_.epochs.end_of(epoch, end_.offset);
+    return state_.epochs.end_offset_for(epoch, end_.offset);
   }
   // Fences older leader epochs: their appends fail with not_leader_or_follower, including appends that are waiting for
   // the mutex. A write in progress completes before the next mutation starts.
@@ -118,7 +118,7 @@ class Log {
   // Like assign_epoch_start() at the log end offset, but in memory only; the epoch's first append writes the
   // checkpoint. This speeds up startup with ten thousand partitions, and an epoch without records need not survive a
   // restart.
-  void note_epoch_start(LeaderEpoch epoch) {
+  void assign_epoch_start_in_memory(LeaderEpoch epoch) {
     if (state_.epochs.assign(epoch, end_.offset)) state_.epochs_changed = true;
   }
 
@@ -127,9 +127,9 @@ class Log {
   runtime::task<log_result<Offset>> roll();
   // Deletes all records at and above `offset`. Returns false if there is nothing to truncate. `leader_epoch`, if set,
   // is the epoch of the leader being followed; like an append, the call fails once that epoch is fenced.
-  runtime::task<log_result<bool>> truncate_to(Offset offset, std::optional<LeaderEpoch> following = {});
+  runtime::task<log_result<bool>> truncate_to(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
   // Deletes all records and restarts the log at `offset`.
-  runtime::task<log_result<>> truncate_fully_and_start_at(Offset offset, std::optional<LeaderEpoch> following = {});
+  runtime::task<log_result<>> truncate_fully_and_start_at(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
   // Advances the log start offset (DeleteRecords, KIP-107). Returns false if it did not change. Fails with
   // offset_out_of_range above the high watermark.
   runtime::task<log_result<bool>> delete_records_before(Offset offset);
@@ -146,33 +146,33 @@ class Log {
   // --- corruption (log_damage.cc, docs/internals/scrubbing.md) ---
   // Reads and verifies a whole segment, quarantines corrupt ranges and rebuilds invalid indexes. Returns false if it
   // was canceled or the segment was concurrently removed.
-  runtime::task<log_result<bool>> examine(SegmentPtr segment, const ExaminationTerms& terms);
+  runtime::task<log_result<bool>> verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options);
   // The corrupt ranges, in offset order.
   [[nodiscard]] std::vector<QuarantinedRange> quarantined() const;
   // Whether any range may be quarantined.
-  [[nodiscard]] bool has_damage() const { return has_damage_; }
+  [[nodiscard]] bool has_corruption() const { return has_corruption_; }
 
   // Replica-level corruption state and its description. Persists across restarts. See docs/internals/damage.md.
-  [[nodiscard]] const LogDamage& damage() const { return state_.damage; }
-  [[nodiscard]] const std::string& damage_reason() const { return state_.damage_reason; }
-  void note_damage(LogDamage damage, std::string reason) {
-    state_.note_damage(damage, std::move(reason));
+  [[nodiscard]] const LogCorruption& corruption() const { return state_.corruption; }
+  [[nodiscard]] const std::string& corruption_reason() const { return state_.corruption_reason; }
+  void record_corruption(LogCorruption flags, std::string reason) {
+    state_.record_corruption(flags, std::move(reason));
     if (observer_) observer_();
   }
   // Truncates to the base offset of the first corrupt segment, or fully if the log is compacted. The log is then marked
   // incomplete.
-  runtime::task<log_result<>> truncate_damage(LeaderEpoch following);
+  runtime::task<log_result<>> truncate_corruption(LeaderEpoch leader_epoch);
   // Call when the replica has caught up with a leader or won an unclean leader election.
-  void note_complete() { state_.damage.is_incomplete = false; }
+  void mark_complete() { state_.corruption.is_incomplete = false; }
   // Accepts the data loss when there is no other replica to repair from.
-  void accept_damage() { state_.damage = {}; }
+  void accept_data_loss() { state_.corruption = {}; }
   // Records that this replica has all committed records or is empty.
-  void note_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
+  void mark_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
   // Whether other replicas still have every tombstone and transaction marker written since mark_caught_up().
   [[nodiscard]] bool was_recently_caught_up() const;
   // Whether each append also writes the log end offset to `moldau.end`, so that it is known after a crash without
   // querying another replica.
-  void set_records_end(bool records_end);
+  void set_persist_end_offset(bool enabled);
   // This log's entry in the log directory's seal.
   [[nodiscard]] LogSeal seal() const;
 
@@ -235,21 +235,21 @@ class Log {
   // Renames the partition directory to `name` within its parent. For deletion, see LogDirectory.
   runtime::task<log_result<>> rename_directory(std::string name);
   // Syncs the parent directory so that a rename survives a power loss.
-  runtime::task<log_result<>> sync_name();
+  runtime::task<log_result<>> sync_parent_directory();
 
   // --- replacement by a future log, for future_log.h ---
   // Blocks mutations until the returned guard is destroyed.
-  [[nodiscard]] runtime::task<runtime::Mutex::Held> hold_changes() { return mutex_.lock(); }
+  [[nodiscard]] runtime::task<runtime::Mutex::Guard> block_writes() { return mutex_.lock(); }
   // Fails blocked and later writes, because another log has replaced this log. Reads continue.
-  void close_to_changes() { is_closed_ = true; }
+  void close_for_writes() { is_closed_ = true; }
   [[nodiscard]] bool is_closed() const { return is_closed_; }
   // Advances the log end offset to `offset`, to match a current log that ends with an offset gap.
-  runtime::task<log_result<>> end_at(Offset offset);
+  runtime::task<log_result<>> advance_end_offset(Offset offset);
   // Copies the producer state of a log with the same end offset, including producers whose records have been deleted.
-  runtime::task<log_result<>> take_producers_of(const Log& current);
+  runtime::task<log_result<>> copy_producer_state(const Log& current);
 
  private:
-  using Held = runtime::Mutex::Held;
+  using Held = runtime::Mutex::Guard;
 
   // A guard for the log's mutex that checks the offset invariants on release.
   class Locked {
@@ -265,7 +265,7 @@ class Log {
   };
 
   // An offset with its segment and file position. segment_base is no_offset until they are resolved.
-  struct Place {
+  struct OffsetMetadata {
     Offset offset{0};
     Offset segment_base = no_offset;
     uint32_t position = 0;
@@ -282,20 +282,20 @@ class Log {
   [[nodiscard]] runtime::FileSystem& files() const { return state_.files(); }
   [[nodiscard]] Segment& active() const { return state_.active(); }
   // Reports an error to the directory's health and returns it.
-  [[nodiscard]] Error noted(Error error) const {
-    state_.options.health->note(error);
+  [[nodiscard]] Error handle_error(Error error) const {
+    state_.options.health->handle_error(error);
     return error;
   }
   void set_end(Offset offset) {
     end_ = {offset, active().base_offset(), active().size_bytes()};
     tail_ = TailCache::Handle::none;
   }
-  void set_high_watermark(Place to);
-  void follow_end_with_high_watermark() {
+  void set_high_watermark(OffsetMetadata to);
+  void clamp_high_watermark() {
     if (high_watermark_.offset >= end_.offset) set_high_watermark(end_);
   }
   void update_first_unstable();
-  runtime::task<log_result<>> write_what_a_stop_leaves(const Held& held);
+  runtime::task<log_result<>> write_shutdown_state(const Held& held);
 
   // log_append.cc
   [[nodiscard]] bool needs_flush_now() const { return end_.offset - recovery_point() >= config().flush_messages; }
@@ -303,13 +303,13 @@ class Log {
                                                        uint64_t guard, int transaction_version);
   [[nodiscard]] log_result<> check_leader_epoch(LeaderEpoch epoch) const;
   log_result<> check_producers(PreparedAppend& prepared, AppendOrigin origin, uint64_t guard, int transaction_version);
-  runtime::task<> note_gaps(const Held& held, const PreparedAppend& prepared);
+  runtime::task<> record_offset_gaps(const Held& held, const PreparedAppend& prepared);
 
   // log_recall.cc
-  [[nodiscard]] bool may_repeat_forgotten_batch(const protocol::RecordBatchHeader& batch) const;
-  runtime::task<log_result<>> recall_batches(const Held& held, ProducerId id);
+  [[nodiscard]] bool may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) const;
+  runtime::task<log_result<>> reload_producer_batches(const Held& held, ProducerId id);
 
-  runtime::task<log_result<>> note_epochs(const Held& held, const PreparedAppend& prepared);
+  runtime::task<log_result<>> update_leader_epochs(const Held& held, const PreparedAppend& prepared);
 
   // log_read.cc, log_time_search.cc
   struct ReadRequest {
@@ -319,20 +319,20 @@ class Log {
     ReadIsolation isolation = ReadIsolation::log_end;
   };
   runtime::task<log_result<std::optional<ReadInfo>>> read_once(const ReadRequest& request);
-  [[nodiscard]] Place& reader_limit(ReadIsolation isolation);
-  runtime::task<log_result<bool>> read_from(SegmentPtr segment, BatchPlace batch, uint32_t end,
+  [[nodiscard]] OffsetMetadata& reader_limit(ReadIsolation isolation);
+  runtime::task<log_result<bool>> read_from(SegmentPtr segment, BatchLocation batch, uint32_t end,
                                             const ReadRequest& request, ReadInfo& info);
   [[nodiscard]] log_result<std::optional<ReadInfo>> read_failed(const SegmentPtr& segment, const ReadRequest& request,
                                                                 const ReadInfo& info, Error error) const;
-  runtime::task<log_result<Place>> resolve(Place place);
+  runtime::task<log_result<OffsetMetadata>> resolve(OffsetMetadata metadata);
   runtime::task<log_result<>> collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info);
   // Whether a segment held by a reader has been, or is being, removed from the log.
-  [[nodiscard]] bool is_gone(const SegmentPtr& segment) const;
-  runtime::task<log_result<std::optional<FoundOffset>>> newest_record();
-  runtime::task<log_result<std::optional<FoundOffset>>> first_record_since(int64_t timestamp_ms);
-  runtime::task<log_result<std::optional<FoundOffset>>> search_segment(SegmentPtr segment, int64_t timestamp_ms);
-  runtime::task<log_result<std::optional<FoundOffset>>> search_checked(SegmentPtr segment, uint32_t position,
-                                                                       int64_t timestamp_ms, Offset start);
+  [[nodiscard]] bool is_removed(const SegmentPtr& segment) const;
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> newest_record();
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> first_record_since(int64_t timestamp_ms);
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> search_segment(SegmentPtr segment, int64_t timestamp_ms);
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> search_checked(SegmentPtr segment, uint32_t position,
+                                                                              int64_t timestamp_ms, Offset start);
 
   // log_damage.cc
   void review_trust(const SegmentPtr& segment);
@@ -340,18 +340,18 @@ class Log {
   runtime::task<log_result<>> check_skimmed_batches();
   runtime::task<log_result<bool>> collect_aborted_of(SegmentPtr segment, Offset from, Offset upper_bound,
                                                      std::vector<AbortedTransaction>& into);
-  runtime::task<log_result<>> make_known(SegmentPtr segment, uint32_t begin, uint32_t end);
-  runtime::task<log_result<bool>> check_part(SegmentPtr segment, uint32_t begin, uint32_t end);
-  runtime::task<> record_end_in_background();
-  [[nodiscard]] bool distrust_for_read(Segment& segment, const BatchPlace& first, uint32_t max_bytes);
-  runtime::task<log_result<std::optional<BatchPlace>>> find_for_reader(SegmentPtr segment, Offset offset);
+  runtime::task<log_result<>> ensure_verified(SegmentPtr segment, uint32_t begin, uint32_t end);
+  runtime::task<log_result<bool>> verify_range(SegmentPtr segment, uint32_t begin, uint32_t end);
+  runtime::task<> persist_end_in_background();
+  [[nodiscard]] bool distrust_for_read(Segment& segment, const BatchLocation& first, uint32_t max_bytes);
+  runtime::task<log_result<std::optional<BatchLocation>>> find_for_reader(SegmentPtr segment, Offset offset);
   [[nodiscard]] Offset limit_of(const Segment& segment) const;
-  void take_verdict(SegmentPtr segment, const Examination& found);
-  runtime::task<log_result<>> mend_indexes(SegmentPtr segment, const Examination& found);
+  void apply_verification_result(SegmentPtr segment, const SegmentVerificationResult& found);
+  runtime::task<log_result<>> repair_indexes(SegmentPtr segment, const SegmentVerificationResult& found);
   runtime::task<log_result<>> rebuild_indexes(SegmentPtr segment);
 
   // log_roll.cc
-  runtime::task<log_result<>> roll(const Held& held, Offset at_least);
+  runtime::task<log_result<>> roll(const Held& held, Offset min_base_offset);
   runtime::task<log_result<>> begin_segment(const Held& held, Offset base);
   runtime::task<log_result<>> replace_empty_segment(const Held& held);
 
@@ -359,12 +359,12 @@ class Log {
   runtime::task<> flush_in_background(Offset below);
   runtime::task<log_result<>> flush_below(Offset offset);
   // The files that a flush must sync.
-  struct Unsynced {
+  struct UnsyncedFiles {
     std::vector<runtime::FilePtr> files;
-    bool has_new_names = false;  // if so, the directory must be synced too
+    bool has_new_files = false;  // if so, the directory must be synced too
     Offset active_base;          // base offset of the active segment at that time
   };
-  runtime::task<log_result<Unsynced>> unsynced_files(Offset from, Offset offset);
+  runtime::task<log_result<UnsyncedFiles>> unsynced_files(Offset from, Offset offset);
   // Any error in these, except file descriptor exhaustion, takes the directory offline.
   runtime::task<log_result<>> sync(const std::vector<runtime::FilePtr>& unsynced);
   runtime::task<log_result<>> sync_directory();
@@ -372,8 +372,8 @@ class Log {
 
   // log_retention.cc
   runtime::task<log_result<>> advance_log_start(const Held& held, Offset to);
-  [[nodiscard]] bool may_be_deleted(SegmentMap::const_iterator at) const;
-  [[nodiscard]] bool may_expire(SegmentMap::const_iterator at) const;
+  [[nodiscard]] bool may_be_deleted(SegmentMap::const_iterator it) const;
+  [[nodiscard]] bool may_expire(SegmentMap::const_iterator it) const;
   runtime::task<log_result<int>> delete_prefix(const Held& held, size_t count);
   runtime::task<log_result<int>> delete_old_segments(const Held& held);
   runtime::task<log_result<int>> delete_below_log_start(const Held& held);
@@ -383,32 +383,32 @@ class Log {
   // log_truncate.cc
   runtime::task<log_result<bool>> truncate_to(const Held& held, Offset offset);
   runtime::task<log_result<>> truncate_fully(const Held& held, Offset offset);
-  void take_back_offsets(Offset end, Offset records_end);
+  void rewind_offsets(Offset end, Offset records_end);
   runtime::task<log_result<>> finish_truncation(const Held& held);
   runtime::task<log_result<>> sync_active(const Held& held);
 
   // log_compaction.cc
   runtime::task<log_result<>> finish_cleaned(SegmentPtr cleaned, SegmentPtr last_replaced);
   runtime::task<log_result<>> swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
-  void forget_places_in(const std::vector<SegmentPtr>& segments);
+  void invalidate_positions_in(const std::vector<SegmentPtr>& segments);
 
   LogState state_;
   std::function<void()> observer_;
   LeaderEpoch leader_epoch_ = no_leader_epoch;  // the highest epoch passed to begin_leader_epoch()
-  Place end_;
+  OffsetMetadata end_;
   TailCache* tail_cache_ = nullptr;
   TailCache::Handle tail_ = TailCache::Handle::none;  // the cached batch whose append last moved `end_`
-  Place high_watermark_;
+  OffsetMetadata high_watermark_;
   std::optional<Offset> first_unstable_;
   Offset released_before_{0};
-  CaughtUp caught_up_;
-  bool records_end_ = false;
-  Place unstable_place_;                   // position of first_unstable_, resolved lazily
-  uint64_t truncations_ = 0;               // lets a flush or commit detect a concurrent truncation
-  uint64_t swaps_ = 0;                     // lets a read detect a concurrent compaction swap
-  bool is_truncation_unfinished_ = false;  // the producer state still reflects the truncated records
+  LastCaughtUp caught_up_;
+  bool persist_end_offset_ = false;
+  OffsetMetadata first_unstable_metadata_;  // position of first_unstable_, resolved lazily
+  uint64_t truncations_ = 0;                // lets a flush or commit detect a concurrent truncation
+  uint64_t swaps_ = 0;                      // lets a read detect a concurrent compaction swap
+  bool is_truncation_unfinished_ = false;   // the producer state still reflects the truncated records
   bool is_closed_ = false;
-  bool has_damage_ = false;
+  bool has_corruption_ = false;
   runtime::Mutex mutex_;     // serializes mutations
   runtime::Mutex flushing_;  // one flush at a time
   runtime::Mutex checking_;  // serializes first-read verification, so that a range is checked only once

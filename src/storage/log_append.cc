@@ -15,13 +15,13 @@ using runtime::task;
 
 namespace {
 
-Error corrupt(std::string what) { return Error(ErrorCode::corrupt_message, std::move(what)); }
+Error corrupt(std::string message) { return Error(ErrorCode::corrupt_message, std::move(message)); }
 
 // Extracts the single batch of a client or coordinator append. A trailing partial batch is ignored, as in Kafka.
 log_result<MutableByteView> single_batch(MutableByteView records) {
   protocol::BatchCursor cursor(records);
   const auto first = cursor.next();
-  if (!first) return fail(corrupt(first.error().what));
+  if (!first) return fail(corrupt(first.error().message));
   if (!*first) return fail(corrupt("the records contain no complete batch"));
   if ((*first)->magic != 2)
     return fail(Error(ErrorCode::invalid_record, fmt::format("magic {} is not supported for writes", (*first)->magic)));
@@ -33,19 +33,19 @@ log_result<MutableByteView> single_batch(MutableByteView records) {
 }
 
 // Parses and validates batches whose offsets a leader has already assigned. A trailing partial batch is dropped.
-log_result<> take_batches(ByteView records, AppendOrigin origin, LeaderEpoch epoch, PreparedAppend& into) {
+log_result<> parse_batches(ByteView records, AppendOrigin origin, LeaderEpoch epoch, PreparedAppend& into) {
   protocol::BatchCursor cursor(records);
-  size_t taken_bytes = 0;
+  size_t valid_bytes = 0;
   while (true) {
     const auto next = cursor.next();
-    if (!next) return fail(corrupt(next.error().what));
+    if (!next) return fail(corrupt(next.error().message));
     if (!*next) break;
     const ByteView bytes = (*next)->bytes;
     // A leader may still store and replicate v0 and v1 messages. The metadata log has only ever used magic 2.
     if ((*next)->magic != 2 && origin != AppendOrigin::replication)
       return fail(
           Error(ErrorCode::invalid_record, fmt::format("magic {} is not supported for writes", (*next)->magic)));
-    const RecordBatchHeader header = protocol::read_header_of_any_magic(bytes);
+    const RecordBatchHeader header = protocol::read_header_any_magic(bytes);
     if (origin == AppendOrigin::raft_leader && header.leader_epoch != epoch)
       return fail(Error(
           ErrorCode::invalid_record,
@@ -53,21 +53,21 @@ log_result<> take_batches(ByteView records, AppendOrigin origin, LeaderEpoch epo
     // Written in a leader epoch that this follower has not seen yet, so the logs may have diverged. These batches will
     // be fetched again.
     if (origin == AppendOrigin::replication && header.leader_epoch > epoch) break;
-    if (!protocol::is_crc_right_in_any_magic(bytes))
+    if (!protocol::is_crc_valid_any_magic(bytes))
       return fail(corrupt(fmt::format("checksum mismatch in the batch at offset {}", header.base_offset)));
-    if (!into.several.empty() && header.last_offset() <= into.several.back().last_offset())
+    if (!into.headers.empty() && header.last_offset() <= into.headers.back().last_offset())
       return fail(Error(
           ErrorCode::unknown_server_error,
-          fmt::format("out-of-order offsets: {} follows {}", header.last_offset(), into.several.back().last_offset())));
-    into.several.push_back(header);
+          fmt::format("out-of-order offsets: {} follows {}", header.last_offset(), into.headers.back().last_offset())));
+    into.headers.push_back(header);
     into.max_timestamp_ms = std::max(into.max_timestamp_ms, header.max_timestamp_ms);
-    taken_bytes = cursor.position();
+    valid_bytes = cursor.position();
   }
-  into.batches = into.several;
-  into.bytes = records.first(taken_bytes);
-  if (into.several.empty()) return {};
-  into.first_offset = into.several.front().base_offset;
-  into.last_offset = into.several.back().last_offset();
+  into.batches = into.headers;
+  into.bytes = records.first(valid_bytes);
+  if (into.headers.empty()) return {};
+  into.first_offset = into.headers.front().base_offset;
+  into.last_offset = into.headers.back().last_offset();
   return {};
 }
 
@@ -90,7 +90,7 @@ log_result<> admit_producer(const LeaderAppend& append, const RecordBatchHeader&
 task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   if (append.origin == AppendOrigin::client &&
-      !state_.options.health->take_room(static_cast<int64_t>(append.records.size())))
+      !state_.options.health->try_reserve_space(static_cast<int64_t>(append.records.size())))
     co_return fail(state_.options.health->full_error());
   MutableByteView batch = append.records;
   if (append.origin != AppendOrigin::raft_leader) {
@@ -106,21 +106,21 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
     PreparedAppend prepared;
     prepared.leader_epoch = append.leader_epoch;
     if (append.origin == AppendOrigin::raft_leader) {
-      MOLDAU_CO_CHECK(take_batches(batch, append.origin, append.leader_epoch, prepared));
+      MOLDAU_CO_CHECK(parse_batches(batch, append.origin, append.leader_epoch, prepared));
     } else {
       const RecordBatchHeader header = protocol::read_batch_header(batch);
       if (header.has_producer_id() && state_.producers.find(header.producer_id) == nullptr)
         MOLDAU_CO_CHECK(admit_producer(append, header, *state_.options.environment));
-      const LeaderCheck check(batch, append, config(), end_.offset, now_ms(),
-                              state_.options.environment->memory_plan().max_batch_bytes);
+      const LeaderValidator check(batch, append, config(), end_.offset, now_ms(),
+                                  state_.options.environment->memory_plan().max_batch_bytes);
       // One request may have thousands of small batches that each take a millisecond.
-      const bool is_late = check.uses_codec() && runtime::Shard::current().is_turn_long();
-      auto verdict = is_late ? std::nullopt : check.check_if_small();
+      const bool should_offload = check.uses_codec() && runtime::Shard::current().is_turn_long();
+      auto validation = should_offload ? std::nullopt : check.validate_if_small();
       // Other partitions on this shard continue. Appends to this partition block on the mutex, so the validation inputs
       // cannot change.
-      if (!verdict) co_await state_.options.environment->run_off_shard([&] { verdict = check.check(); });
-      if (!*verdict) co_return fail(Error(std::move((*verdict).error())));
-      check.take(std::move(**verdict), prepared);
+      if (!validation) co_await state_.options.environment->run_off_shard([&] { validation = check.validate(); });
+      if (!*validation) co_return fail(Error(std::move((*validation).error())));
+      check.prepare_append(std::move(**validation), prepared);
     }
     if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
     info =
@@ -141,7 +141,7 @@ task<log_result<AppendInfo>> Log::append_as_follower(ByteView records, LeaderEpo
   {
     PreparedAppend prepared;
     prepared.leader_epoch = leader_epoch;
-    MOLDAU_CO_CHECK(take_batches(records, AppendOrigin::replication, leader_epoch, prepared));
+    MOLDAU_CO_CHECK(parse_batches(records, AppendOrigin::replication, leader_epoch, prepared));
     if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
     const Locked held(*this, co_await mutex_.lock());
     info = co_await write_prepared(held, prepared, AppendOrigin::replication, 0, -1);
@@ -150,14 +150,14 @@ task<log_result<AppendInfo>> Log::append_as_follower(ByteView records, LeaderEpo
   co_return info;
 }
 
-task<log_result<>> Log::note_epochs(const Held& held, const PreparedAppend& prepared) {
-  bool has_fallen = false;
+task<log_result<>> Log::update_leader_epochs(const Held& held, const PreparedAppend& prepared) {
+  bool has_epoch_regressed = false;
   for (const RecordBatchHeader& batch : prepared.batches) {
-    has_fallen = has_fallen || state_.epochs.epoch_of(batch.base_offset - 1) > batch.leader_epoch;
+    has_epoch_regressed = has_epoch_regressed || state_.epochs.epoch_of(batch.base_offset - 1) > batch.leader_epoch;
     if (batch.leader_epoch > no_leader_epoch && state_.epochs.assign(batch.leader_epoch, batch.base_offset))
       state_.epochs_changed = true;
   }
-  if (has_fallen) {  // the log came from another cluster, and its epochs were just dropped from the history
+  if (has_epoch_regressed) {  // the log came from another cluster, and its epochs were just dropped from the history
     for (const auto& [base, segment] : state_.segments) segment->layout().is_dense = false;
     co_await state_.write_manifest(held);
   }
@@ -167,7 +167,7 @@ task<log_result<>> Log::note_epochs(const Held& held, const PreparedAppend& prep
 
 // A log that was compacted on another replica has offset gaps. The manifest must record that before the batches are
 // written, or the gaps would be mistaken for corruption.
-task<> Log::note_gaps(const Held& held, const PreparedAppend& prepared) {
+task<> Log::record_offset_gaps(const Held& held, const PreparedAppend& prepared) {
   SegmentLayout layout = active().layout();
   layout.header_crc = 0;
   for (const RecordBatchHeader& batch : prepared.batches) layout.add(batch);
@@ -189,7 +189,8 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   if (is_closed_) co_return fail(closed_error());
   MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
   if (is_truncation_unfinished_) {
-    if (auto finished = co_await finish_truncation(held); !finished) co_return fail(noted(std::move(finished.error())));
+    if (auto finished = co_await finish_truncation(held); !finished)
+      co_return fail(handle_error(std::move(finished.error())));
   }
   if (prepared.first_offset < end_.offset)
     co_return fail(
@@ -197,23 +198,23 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
                                                            prepared.first_offset, topic(), partition(), end_.offset)));
   if (state_.epochs_changed || !state_.epochs.latest() ||
       state_.epochs.latest()->epoch != prepared.batches.back().leader_epoch) {
-    if (auto noted_epochs = co_await note_epochs(held, prepared); !noted_epochs)
-      co_return fail(noted(std::move(noted_epochs.error())));
+    if (auto epochs_updated = co_await update_leader_epochs(held, prepared); !epochs_updated)
+      co_return fail(handle_error(std::move(epochs_updated.error())));
   }
   const auto size_bytes = static_cast<uint32_t>(prepared.bytes.size());
   if (size_bytes > config().segment_bytes)
     co_return fail(Error(ErrorCode::record_list_too_large,
                          fmt::format("batch size of {} bytes exceeds the segment size of {}-{}, {} (segment.bytes)",
                                      size_bytes, topic(), partition(), config().segment_bytes)));
-  const Segment::RollQuestion question{now_ms(), prepared.max_timestamp_ms, prepared.last_offset, size_bytes};
-  auto should_roll = co_await active().should_roll(question, config());
-  if (!should_roll) co_return fail(noted(std::move(should_roll.error())));
+  const Segment::RollParams roll_params{now_ms(), prepared.max_timestamp_ms, prepared.last_offset, size_bytes};
+  auto should_roll = co_await active().should_roll(roll_params, config());
+  if (!should_roll) co_return fail(handle_error(std::move(should_roll.error())));
   if (*should_roll) {
     if (auto rolled = co_await roll(held, prepared.first_offset); !rolled)
-      co_return fail(noted(std::move(rolled.error())));
+      co_return fail(handle_error(std::move(rolled.error())));
   }
-  if (origin == AppendOrigin::client && may_repeat_forgotten_batch(prepared.batches.front()))
-    MOLDAU_CO_CHECK(co_await recall_batches(held, prepared.batches.front().producer_id));
+  if (origin == AppendOrigin::client && may_duplicate_evicted_batch(prepared.batches.front()))
+    MOLDAU_CO_CHECK(co_await reload_producer_batches(held, prepared.batches.front().producer_id));
   MOLDAU_CO_CHECK(check_producers(prepared, origin, guard, transaction_version));
 
   AppendInfo info;
@@ -232,25 +233,26 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   }
 
   if (prepared.batches.size() > 1 || prepared.first_offset != active().layout().end_offset)
-    co_await note_gaps(held, prepared);
+    co_await record_offset_gaps(held, prepared);
   if (!MOLDAU_MUTANT("deposed-leader-writes")) MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
   review_trust(state_.segments.rbegin()->second);
   Segment& segment = active();
   const ByteView parts[] = {prepared.bytes};
   if (auto written = co_await segment.append(parts, prepared.batches, config()); !written) {
-    const Error error = noted(std::move(written.error()));
+    const Error error = handle_error(std::move(written.error()));
     // The partial write was truncated; make that durable. If a power loss resurrected it, recovery would end the log
     // there and drop all later segments.
     if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
     co_return fail(error);
   }
-  segment.note_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
-  if (records_end_ && !MOLDAU_MUTANT("end-not-recorded")) co_await state_.write_end(held, prepared.last_offset + 1);
+  segment.record_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
+  if (persist_end_offset_ && !MOLDAU_MUTANT("end-not-recorded"))
+    co_await state_.write_end_file(held, prepared.last_offset + 1);
   info.size_bytes = size_bytes;
   const TailCache::Handle previous = tail_;
   set_end(prepared.last_offset + 1);
   if (tail_cache_ != nullptr && origin != AppendOrigin::replication)
-    tail_ = tail_cache_->add(previous, prepared.bytes, prepared.first_offset, end_.offset, question.now_ms);
+    tail_ = tail_cache_->add(previous, prepared.bytes, prepared.first_offset, end_.offset, roll_params.now_ms);
   for (const ProducerAppend& producer : prepared.producers) state_.producers.apply(producer, expiry_now_ms());
   for (const CompletedTransaction& completed : prepared.completed) {
     if (completed.is_aborted) {
@@ -262,10 +264,10 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   }
   state_.producers.set_end_offset(end_.offset);
   update_first_unstable();
-  for (const RecordBatchHeader& batch : prepared.batches) state_.producers.note_replay_cost(batch);
-  if (state_.producers.is_far_from_snapshot()) {
-    co_await list_aborts(state_, held);
-    co_await state_.producers.write_passing_snapshot(held);
+  for (const RecordBatchHeader& batch : prepared.batches) state_.producers.add_replay_cost(batch);
+  if (state_.producers.is_snapshot_due()) {
+    co_await record_aborts_in_manifest(state_, held);
+    co_await state_.producers.write_interim_snapshot(held);
   }
   co_return info;
 }
@@ -278,22 +280,22 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
     rest = rest.subspan(batch.size_bytes());
     if (!batch.has_producer_id()) continue;
     if (origin == AppendOrigin::replication && MOLDAU_MUTANT("producers-unknown-to-followers")) continue;
-    const ProducerEntry* known = state_.producers.find(batch.producer_id);
+    const ProducerEntry* entry = state_.producers.find(batch.producer_id);
     // KIP-98: a retry of a recent batch is not appended again; the producer receives the original offsets.
-    if (origin == AppendOrigin::client && known != nullptr && !MOLDAU_MUTANT("repeat-not-recognised") &&
+    if (origin == AppendOrigin::client && entry != nullptr && !MOLDAU_MUTANT("repeat-not-recognised") &&
         !MOLDAU_MUTANT("repeat-appended")) {
-      const ProducedBatch* repeat = known->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
-      if (repeat != nullptr) {
-        prepared.duplicate_of = *repeat;
+      const BatchMetadata* duplicate = entry->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
+      if (duplicate != nullptr) {
+        prepared.duplicate_of = *duplicate;
         return {};
       }
     }
     if ((origin == AppendOrigin::client || origin == AppendOrigin::coordinator) && batch.is_transactional() &&
         !state_.producers.has_ongoing_transaction(batch.producer_id, batch.producer_epoch)) {
-      if (known != nullptr && batch.producer_epoch < known->epoch)
+      if (entry != nullptr && batch.producer_epoch < entry->epoch)
         return fail(Error(ErrorCode::invalid_producer_epoch,
                           fmt::format("producer {} has epoch {}, which is lower than the last seen epoch {}",
-                                      batch.producer_id, batch.producer_epoch, known->epoch)));
+                                      batch.producer_id, batch.producer_epoch, entry->epoch)));
       // KIP-890: a late batch must not open a transaction that the coordinator does not know. No marker would end it,
       // so it would block the last stable offset.
       if (state_.producers.config().verify_transactions && !batch.is_control() &&
@@ -302,11 +304,11 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
             Error(ErrorCode::invalid_txn_state, "the batch is not part of an ongoing transaction on this partition"));
     }
     ProducerAppend* producer = nullptr;
-    for (ProducerAppend& seen : prepared.producers)
-      if (seen.producer_id == batch.producer_id) producer = &seen;
+    for (ProducerAppend& candidate : prepared.producers)
+      if (candidate.producer_id == batch.producer_id) producer = &candidate;
     if (producer == nullptr)
       producer = &prepared.producers.emplace_back(state_.producers.prepare(batch.producer_id, origin));
-    MOLDAU_TRY(const auto completed, feed_producer(*producer, batch, bytes, transaction_version));
+    MOLDAU_TRY(const auto completed, apply_producer_batch(*producer, batch, bytes, transaction_version));
     if (completed) prepared.completed.push_back(*completed);
     if (batch.is_transactional()) state_.producers.clear_verification(batch.producer_id);
   }

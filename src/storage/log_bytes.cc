@@ -8,12 +8,12 @@ runtime::task<storage::log_result<>> read_log_bytes(storage::Log& log, Offset fr
                 co_await log.read(from, max_bytes, true, storage::ReadIsolation::log_end));
   if (!read.file) co_return storage::log_result<>{};
   into.resize(read.size_bytes);
-  const auto got = co_await read.file->read_at(read.position, into);
-  if (!got) co_return fail(storage::Error(got.error()));
-  if (*got < into.size())
-    co_return fail(Error(
-        protocol::ErrorCode::corrupt_message,
-        fmt::format("{} ends at position {}, in the middle of its records", read.file->path(), read.position + *got)));
+  const auto bytes_read = co_await read.file->read_at(read.position, into);
+  if (!bytes_read) co_return fail(storage::Error(bytes_read.error()));
+  if (*bytes_read < into.size())
+    co_return fail(
+        Error(protocol::ErrorCode::corrupt_message, fmt::format("{} ends at position {}, in the middle of its records",
+                                                                read.file->path(), read.position + *bytes_read)));
   co_return storage::log_result<>{};
 }
 

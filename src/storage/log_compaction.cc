@@ -28,11 +28,12 @@ task<log_result<std::vector<AbortedTransaction>>> Log::aborted_between(Offset fr
 
 task<log_result<SegmentPtr>> Log::make_cleaned_segment(Offset base_offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  auto made = std::make_shared<Segment>(*state_.options.open_files, state_.options.directory, base_offset, now_ms(), 0,
-                                        false, FileStage::cleaned);
-  if (auto removed = co_await made->remove_files(); !removed) co_return fail(noted(std::move(removed.error())));
-  if (auto created = co_await made->create(); !created) co_return fail(noted(std::move(created.error())));
-  co_return made;
+  auto segment = std::make_shared<Segment>(*state_.options.open_files, state_.options.directory, base_offset, now_ms(),
+                                           0, false, FileStage::cleaned);
+  if (auto removed = co_await segment->remove_files(); !removed)
+    co_return fail(handle_error(std::move(removed.error())));
+  if (auto created = co_await segment->create(); !created) co_return fail(handle_error(std::move(created.error())));
+  co_return segment;
 }
 
 task<> Log::discard_cleaned_segment(SegmentPtr segment) {
@@ -49,7 +50,7 @@ task<> Log::discard_cleaned_segment(SegmentPtr segment) {
 // segment, so that compaction does not extend retention.
 task<log_result<>> Log::finish_cleaned(SegmentPtr cleaned, SegmentPtr last_replaced) {
   MOLDAU_CO_CHECK(co_await cleaned->finish());
-  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await cleaned->settle(config()));
+  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await cleaned->prepare_flush(config()));
   for (const FilePtr& file : unsynced)
     if (!MOLDAU_MUTANT("cleaned-segment-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
   MOLDAU_CO_TRY(const int64_t modified_ms, co_await last_replaced->modified_ms());
@@ -62,20 +63,20 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   if (auto finished = co_await finish_cleaned(cleaned, replaced.back()); !finished) {
     co_await discard_cleaned_segment(std::move(cleaned));
-    co_return fail(noted(std::move(finished.error())));
+    co_return fail(handle_error(std::move(finished.error())));
   }
   const Locked held(*this, co_await mutex_.lock());
-  const bool is_as_it_was = !is_closed_ && std::ranges::all_of(replaced, [this](const SegmentPtr& segment) {
-    return holds(state_.segments, segment) && segment.get() != &active();
+  const bool is_unchanged = !is_closed_ && std::ranges::all_of(replaced, [this](const SegmentPtr& segment) {
+    return contains_segment(state_.segments, segment) && segment.get() != &active();
   });
-  if (!is_as_it_was) {
+  if (!is_unchanged) {
     co_await discard_cleaned_segment(std::move(cleaned));
     co_return false;
   }
   for (const SegmentPtr& segment : replaced)
-    if (auto kept = co_await segment->keep_readable(); !kept) {
+    if (auto pinned = co_await segment->keep_readable(); !pinned) {
       co_await discard_cleaned_segment(std::move(cleaned));
-      co_return fail(noted(std::move(kept.error())));
+      co_return fail(handle_error(std::move(pinned.error())));
     }
   if (auto swapped = co_await swap_in(held, std::move(cleaned), std::move(replaced)); !swapped) {
     // After any error, the files may no longer match the in-memory segments. The next startup completes the swap.
@@ -86,11 +87,11 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
 }
 
 task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
-  MOLDAU_CO_CHECK(co_await unlist_segments(state_, held, replaced));
+  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, held, replaced));
   // A repair may add batches that this replica never had and whose leader epochs it does not know.
   if (config().is_compacted) cleaned->layout().is_dense = false;
-  cleaned->trust().judge(cleaned->size_bytes(), {});
-  cleaned->note_own_write(now_ms());
+  cleaned->trust().record_full_scan(cleaned->size_bytes(), {});
+  cleaned->record_own_write(now_ms());
   if (MOLDAU_MUTANT("swap-without-rename-order"))
     for (const SegmentPtr& segment : replaced) MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
   MOLDAU_CO_CHECK(co_await cleaned->change_stage(FileStage::swap));
@@ -98,13 +99,13 @@ task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vecto
   // Commit point: after a crash, recovery completes the swap.
   for (const SegmentPtr& segment : replaced) {
     MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
-    state_.note_deleted(*segment);
+    state_.schedule_file_deletion(*segment);
   }
   MOLDAU_CO_CHECK(co_await cleaned->change_stage(FileStage::live));
   for (const SegmentPtr& segment : replaced) state_.segments.erase(segment->base_offset());
   state_.segments.emplace(cleaned->base_offset(), std::move(cleaned));
-  forget_places_in(replaced);
-  if (has_damage_) has_damage_ = !quarantined().empty();
+  invalidate_positions_in(replaced);
+  if (has_corruption_) has_corruption_ = !quarantined().empty();
   ++swaps_;
   MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
   co_await state_.write_manifest(held);
@@ -113,10 +114,10 @@ task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vecto
 }
 
 // File positions in these segments are no longer valid; resolve() recomputes them.
-void Log::forget_places_in(const std::vector<SegmentPtr>& segments) {
-  for (Place* place : {&high_watermark_, &unstable_place_})
+void Log::invalidate_positions_in(const std::vector<SegmentPtr>& segments) {
+  for (OffsetMetadata* metadata : {&high_watermark_, &first_unstable_metadata_})
     for (const SegmentPtr& segment : segments)
-      if (place->segment_base == segment->base_offset()) *place = {place->offset};
+      if (metadata->segment_base == segment->base_offset()) *metadata = {metadata->offset};
 }
 
 }  // namespace moldau::storage

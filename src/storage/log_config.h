@@ -15,7 +15,7 @@ using protocol::TimestampType;
 
 struct LogConfig {
   bool is_compacted = false;                                  // cleanup.policy includes "compact"
-  bool is_deleted = true;                                     // cleanup.policy includes "delete"
+  bool has_delete_policy = true;                              // cleanup.policy includes "delete"
   uint32_t segment_bytes = 1U << 30;                          // segment.bytes (or internal.segment.bytes)
   int64_t segment_ms = 604'800'000;                           // segment.ms
   int64_t segment_jitter_ms = 0;                              // segment.jitter.ms
@@ -42,8 +42,8 @@ struct LogConfig {
   bool is_schedule = false;                   // true for a schedule topic; see Log::release_before
 
   // The compression level; null for a codec without levels.
-  [[nodiscard]] std::optional<int> level_of(protocol::Codec of) const {
-    switch (of) {
+  [[nodiscard]] std::optional<int> level_of(protocol::Codec type) const {
+    switch (type) {
       case protocol::Codec::gzip:
         return gzip_level;
       case protocol::Codec::lz4:

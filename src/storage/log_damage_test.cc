@@ -38,13 +38,13 @@ struct OldLog {
   Offset end{0};
   std::vector<Offset> bases;
 
-  explicit OldLog(uint64_t seed, int batches_a_segment = 12) {
+  explicit OldLog(uint64_t seed, int batches_per_segment = 12) {
     std::mt19937_64 random(seed);
     world.config.index_interval_bytes = 300;
     world.open();
     for (int segment = 0; segment < 3; ++segment) {
       if (segment > 0) EXPECT_TRUE(now(world.log->roll()));
-      for (int i = 0; i < batches_a_segment; ++i)
+      for (int i = 0; i < batches_per_segment; ++i)
         EXPECT_TRUE(append(world, varied_batch(random, 1'750'000'000'000 + segment * 1000 + i)));
     }
     end = world.log->log_end_offset();
@@ -68,17 +68,17 @@ struct OldLog {
   // Consumes the log, skipping quarantined ranges, and returns the base offsets received. Every batch must match what
   // was written.
   std::set<Offset> consume(Offset from, uint32_t max_bytes) {
-    std::set<Offset> given;
+    std::set<Offset> received;
     for (Offset next = from; next < end;) {
       const auto read = now(log().read(next, max_bytes, true, ReadIsolation::high_watermark));
       if (!read) {
         EXPECT_EQ(read.error().code, protocol::ErrorCode::corrupt_message) << read.error().message;
-        const auto damaged = log().quarantined();
-        const auto at = std::ranges::find_if(damaged, [&](const QuarantinedRange& range) {
+        const auto quarantined = log().quarantined();
+        const auto at = std::ranges::find_if(quarantined, [&](const QuarantinedRange& range) {
           return range.first_offset <= next && next < range.end_offset;
         });
-        EXPECT_NE(at, damaged.end()) << read.error().message;
-        if (at == damaged.end()) break;
+        EXPECT_NE(at, quarantined.end()) << read.error().message;
+        if (at == quarantined.end()) break;
         next = at->end_offset;
         continue;
       }
@@ -88,17 +88,17 @@ struct OldLog {
       for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
         const auto original = written.find((*batch)->base_offset);
         EXPECT_NE(original, written.end()) << "offset " << (*batch)->base_offset.value();
-        if (original == written.end()) return given;
+        if (original == written.end()) return received;
         EXPECT_TRUE(equal((*batch)->bytes, original->second)) << "offset " << (*batch)->base_offset.value();
         // The first batch of a read may start before the fetch offset, but no offset may be skipped.
         EXPECT_LE((*batch)->base_offset, next);
-        given.insert(original->first);
+        received.insert(original->first);
         next = protocol::read_batch_header((*batch)->bytes).next_offset();
       }
       EXPECT_GT(next, before);
       if (next == before) break;
     }
-    return given;
+    return received;
   }
 };
 
@@ -148,13 +148,13 @@ TEST(LogCorruption, bit_flip_is_never_served_and_quarantines_only_its_batch) {
     // A few consumers start at random offsets.
     for (int i = 0; i < 3; ++i)
       old.consume(Offset(static_cast<int64_t>(random() % static_cast<uint64_t>(old.end.value()))), max_bytes);
-    const std::set<Offset> given = old.consume(Offset(0), max_bytes);
-    EXPECT_EQ(given.size() + 1, old.written.size());
+    const std::set<Offset> received = old.consume(Offset(0), max_bytes);
+    EXPECT_EQ(received.size() + 1, old.written.size());
     ASSERT_EQ(old.log().quarantined().size(), 1U);
-    const QuarantinedRange damaged = old.log().quarantined().front();
-    EXPECT_TRUE(old.written.contains(damaged.first_offset));
-    EXPECT_FALSE(given.contains(damaged.first_offset));
-    EXPECT_EQ(damaged.size_bytes, old.written.at(damaged.first_offset).size());
+    const QuarantinedRange quarantined = old.log().quarantined().front();
+    EXPECT_TRUE(old.written.contains(quarantined.first_offset));
+    EXPECT_FALSE(received.contains(quarantined.first_offset));
+    EXPECT_EQ(quarantined.size_bytes, old.written.at(quarantined.first_offset).size());
   }
 }
 
@@ -171,8 +171,8 @@ TEST(LogCorruption, index_bit_flip_never_hides_a_record) {
     old.reopen();
     for (int i = 0; i < 4; ++i) {
       const Offset from(static_cast<int64_t>(random() % static_cast<uint64_t>(old.end.value())));
-      const auto given = old.consume(from, 200);
-      EXPECT_EQ(given.size(),
+      const auto received = old.consume(from, 200);
+      EXPECT_EQ(received.size(),
                 static_cast<size_t>(std::distance(std::prev(old.written.upper_bound(from)), old.written.end())));
     }
     EXPECT_TRUE(old.log().quarantined().empty());
@@ -184,15 +184,15 @@ TEST(LogCorruption, verification_rebuilds_a_corrupt_index) {
   for (const char* name : {"index", "timeindex"}) {
     OldLog old(1);
     const FileKind kind = std::string_view(name) == "index" ? FileKind::offset_index : FileKind::time_index;
-    const Bytes right = old.file(old.bases[1], kind);
-    for (size_t byte = 0; byte < right.size(); ++byte) {
-      old.file(old.bases[1], kind) = right;
+    const Bytes original = old.file(old.bases[1], kind);
+    for (size_t byte = 0; byte < original.size(); ++byte) {
+      old.file(old.bases[1], kind) = original;
       old.file(old.bases[1], kind)[byte] ^= std::byte{0x10};
       old.reopen();
       const SegmentPtr segment = old.log().segments_between(old.bases[1], old.bases[1] + 1).front();
-      const auto is_done = now(old.log().examine(segment, {}));
+      const auto is_done = now(old.log().verify_segment(segment, {}));
       ASSERT_TRUE(is_done && *is_done);
-      EXPECT_TRUE(equal(old.file(old.bases[1], kind), right)) << name << ", byte " << byte;
+      EXPECT_TRUE(equal(old.file(old.bases[1], kind), original)) << name << ", byte " << byte;
       old.world.crash();
     }
   }
@@ -208,7 +208,7 @@ TEST(LogCorruption, verification_finds_corruption_in_unread_batches) {
     old.file(old.bases[1], FileKind::log)[position + 40] ^= std::byte{2};
     old.reopen();
     const SegmentPtr segment = old.log().segments_between(old.bases[1], old.bases[1] + 1).front();
-    const auto is_done = now(old.log().examine(segment, {}));
+    const auto is_done = now(old.log().verify_segment(segment, {}));
     ASSERT_TRUE(is_done && *is_done);
     ASSERT_EQ(old.log().quarantined().size(), 1U) << n;
     EXPECT_EQ(old.log().quarantined()[0].first_offset, batch->first);
@@ -232,14 +232,14 @@ TEST(LogCorruption, truncated_file_loses_only_its_tail) {
     bytes.resize(size);
     SCOPED_TRACE(fmt::format("seed {}, truncated to {}", seed, size));
     old.reopen();
-    const std::set<Offset> given = old.consume(Offset(0), 400);
+    const std::set<Offset> received = old.consume(Offset(0), 400);
     std::set<Offset> expected;
     size_t position = 0;
     for (const auto& [base, batch] : old.written) {
       if (base < old.bases[1] || base >= old.bases[2]) expected.insert(base);
       if (base >= old.bases[1] && base < old.bases[2] && (position += batch.size()) <= size) expected.insert(base);
     }
-    EXPECT_EQ(given, expected);
+    EXPECT_EQ(received, expected);
   }
 }
 
@@ -248,20 +248,21 @@ TEST(LogCorruption, separate_corrupt_batches_yield_separate_ranges) {
   OldLog old(3);
   Bytes& bytes = old.file(Offset(0), FileKind::log);
   size_t position = 0;
-  std::set<Offset> hit;
+  std::set<Offset> corrupted;
   int n = 0;
   for (const auto& [base, batch] : old.written) {
     if (base >= old.bases[1]) break;
     if (n % 4 == 1) bytes[position + 30] ^= std::byte{1};                   // a bit flip
     if (n % 4 == 3) std::memset(bytes.data() + position, 0, batch.size());  // a lost sector
-    if (n % 2 == 1) hit.insert(base);
+    if (n % 2 == 1) corrupted.insert(base);
     position += batch.size();
     ++n;
   }
   old.reopen();
-  const std::set<Offset> given = old.consume(Offset(0), 100);
-  for (const auto& [base, batch] : old.written) EXPECT_EQ(given.contains(base), !hit.contains(base)) << base.value();
-  EXPECT_EQ(old.log().quarantined().size(), hit.size());
+  const std::set<Offset> received = old.consume(Offset(0), 100);
+  for (const auto& [base, batch] : old.written)
+    EXPECT_EQ(received.contains(base), !corrupted.contains(base)) << base.value();
+  EXPECT_EQ(old.log().quarantined().size(), corrupted.size());
 }
 
 TEST(LogCorruption, unreadable_sectors_are_quarantined_and_the_directory_stays_online) {
@@ -271,13 +272,13 @@ TEST(LogCorruption, unreadable_sectors_are_quarantined_and_the_directory_stays_o
   ASSERT_GT(size, 3 * 4096U);
   old.world.environment.disk.unreadable[file_path("/data/t-0", old.bases[1], FileKind::log)] = {4096, 8192};
   old.reopen();
-  const std::set<Offset> given = old.consume(Offset(0), 2000);
+  const std::set<Offset> received = old.consume(Offset(0), 2000);
   size_t position = 0;
   for (const auto& [base, batch] : old.written) {
-    const bool is_of_segment = base >= old.bases[1] && base < old.bases[2];
-    const bool is_hit = is_of_segment && position + batch.size() > 4096 && position < 8192;
-    if (is_of_segment) position += batch.size();
-    EXPECT_EQ(given.contains(base), !is_hit) << base.value();
+    const bool is_in_segment = base >= old.bases[1] && base < old.bases[2];
+    const bool is_affected = is_in_segment && position + batch.size() > 4096 && position < 8192;
+    if (is_in_segment) position += batch.size();
+    EXPECT_EQ(received.contains(base), !is_affected) << base.value();
   }
   EXPECT_FALSE(old.log().is_offline());
   EXPECT_EQ(old.log().quarantined().size(), 1U);
@@ -304,9 +305,9 @@ TEST(LogCorruption, legacy_messages_are_verified) {
     ASSERT_TRUE(first) << first.error().message;
     EXPECT_EQ(first->size_bytes, ends[1]);
     EXPECT_FALSE(now(world.log->read(Offset(2), 1 << 20, true, ReadIsolation::log_end)));
-    const auto behind = now(world.log->read(Offset(3), 1 << 20, true, ReadIsolation::log_end));
-    ASSERT_TRUE(behind) << behind.error().message;
-    EXPECT_EQ(behind->position, ends[2]);
+    const auto after = now(world.log->read(Offset(3), 1 << 20, true, ReadIsolation::log_end));
+    ASSERT_TRUE(after) << after.error().message;
+    EXPECT_EQ(after->position, ends[2]);
     ASSERT_TRUE(now(world.log->read(Offset(4), 1 << 20, true, ReadIsolation::log_end)));
   }
 }

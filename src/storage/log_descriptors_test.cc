@@ -47,17 +47,17 @@ TEST(Descriptors, exhaustion_fails_the_append_but_not_the_directory) {
   world.crash();
   world.reopen(true, Offset(3));
   world.environment.disk.descriptors = 0;
-  const auto refused = append(world, batch_of(1), 7);  // the leader epoch checkpoint is written first
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, protocol::ErrorCode::kafka_storage_error);
-  EXPECT_TRUE(refused.error().may_pass());
+  const auto rejected = append(world, batch_of(1), 7);  // the leader epoch checkpoint is written first
+  ASSERT_FALSE(rejected);
+  EXPECT_EQ(rejected.error().code, protocol::ErrorCode::kafka_storage_error);
+  EXPECT_TRUE(rejected.error().is_transient());
   EXPECT_FALSE(now(world.log->roll()));
   EXPECT_FALSE(world.health->is_offline());
 
   world.environment.disk.descriptors = SIZE_MAX;
-  const auto taken = append(world, batch_of(1), 7);
-  ASSERT_TRUE(taken) << taken.error().message;
-  EXPECT_EQ(taken->first_offset, Offset(3));
+  const auto accepted = append(world, batch_of(1), 7);
+  ASSERT_TRUE(accepted) << accepted.error().message;
+  EXPECT_EQ(accepted->first_offset, Offset(3));
   EXPECT_TRUE(now(world.log->flush()));
   EXPECT_EQ(readable_records(world), 4);
 }

@@ -18,11 +18,11 @@ namespace {
 constexpr std::string_view lock_file = ".lock";
 constexpr std::string_view clean_shutdown_file = ".kafka_cleanshutdown";
 constexpr std::string_view metadata_topic = "__cluster_metadata";
-constexpr uint64_t reserved_max_bytes = 64 * 1024 * 1024;
+constexpr uint64_t max_reserved_bytes = 64 * 1024 * 1024;
 constexpr std::string_view remote_index_cache = "remote-log-index-cache";
 
 // The number after "brokerEpoch" in {"version":0,"brokerEpoch":19}. Older Kafka leaves an empty file.
-std::optional<int64_t> broker_epoch_in(std::string_view text) {
+std::optional<int64_t> parse_broker_epoch(std::string_view text) {
   boost::system::error_code error;
   const boost::json::value marker = boost::json::parse(text, error);
   const boost::json::value* epoch = error ? nullptr : marker.find_pointer("/brokerEpoch", error);
@@ -83,7 +83,7 @@ task<log_result<>> LogDirectory::read_seal() {
   if (!text && text.error().error_number == ENOENT) co_return log_result<>{};
   if (!text) co_return fail(Error(text.error()));
   std::optional<DirectorySeal> seal = decode_seal(as_text(*text));
-  seal_state_ = seal ? SealState::current : SealState::damaged;
+  seal_state_ = seal ? SealState::current : SealState::corrupt;
   if (seal)
     seal_ = std::move(*seal);
   else
@@ -98,13 +98,14 @@ task<log_result<>> LogDirectory::read_seal() {
 }
 
 // The seal is valid only if no other run, for example of Apache Kafka, has followed the run that wrote it.
-task<log_result<>> LogDirectory::renew_seal(int64_t found) {
+task<log_result<>> LogDirectory::renew_seal(int64_t previous_epoch) {
   if (seal_state_ != SealState::current) co_return log_result<>{};
-  if (seal_.broker_epoch != found || MOLDAU_MUTANT("seal-ignored")) {
+  if (seal_.broker_epoch != previous_epoch || MOLDAU_MUTANT("seal-ignored")) {
     seal_state_ = SealState::none;
     // Keep the corruption flags: the other run may have crashed before this point, without repairing anything.
-    std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.damage.is_any(); });
-    for (SealEntry& entry : seal_.entries) entry.log = {.log_start = entry.log.log_start, .damage = entry.log.damage};
+    std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.corruption.is_corrupt(); });
+    for (SealEntry& entry : seal_.entries)
+      entry.log = {.log_start = entry.log.log_start, .corruption = entry.log.corruption};
     seal_.broker_epoch = -1;
     seal_.is_final = false;
     co_return log_result<>{};
@@ -112,7 +113,7 @@ task<log_result<>> LogDirectory::renew_seal(int64_t found) {
   seal_.broker_epoch = broker_epoch_;
   seal_.is_final = false;
   auto written = co_await write_seal(seal_);
-  if (!written && written.error().may_pass()) co_return log_result<>{};
+  if (!written && written.error().is_transient()) co_return log_result<>{};
   co_return written;
 }
 
@@ -120,28 +121,28 @@ task<log_result<>> LogDirectory::write_seal(const DirectorySeal& seal) {
   return write(seal_file, to_bytes(encode_seal(seal)));
 }
 
-bool LogDirectory::was_only_killed(int64_t found) const {
-  return !had_clean_shutdown_ && last_run_.is_of_this_boot && last_run_.broker_epoch == found;
+bool LogDirectory::crashed_without_reboot(int64_t previous_epoch) const {
+  return !had_clean_shutdown_ && last_run_.is_same_boot && last_run_.broker_epoch == previous_epoch;
 }
 
-std::string_view LogDirectory::last_stop() const {
+std::string_view LogDirectory::last_shutdown() const {
   if (had_clean_shutdown_) return "clean";
   if (last_run_.had_failed_flush) return "failed_flush";
-  return was_only_killed_ ? "killed" : "unknown";
+  return crashed_without_reboot_ ? "killed" : "unknown";
 }
 
-task<log_result<>> LogDirectory::forget_older_boot() {
-  if (!last_run_.is_of_another_boot) co_return log_result<>{};
+task<log_result<>> LogDirectory::remove_stale_run_file() {
+  if (!last_run_.is_different_boot) co_return log_result<>{};
   MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));
   co_return log_result<>{};
 }
 
-task<log_result<>> LogDirectory::begin_run(int64_t found, int64_t own, bool manifests_count) {
-  broker_epoch_ = own;
-  was_only_killed_ = was_only_killed(found);
-  co_await be_ready_to_fail();
-  MOLDAU_CO_CHECK(co_await renew_seal(found));
-  if (manifests_count && seal_state_ == SealState::none) seal_state_ = SealState::damaged;
+task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests) {
+  broker_epoch_ = current_epoch;
+  crashed_without_reboot_ = crashed_without_reboot(previous_epoch);
+  co_await prepare_run_file();
+  MOLDAU_CO_CHECK(co_await renew_seal(previous_epoch));
+  if (trust_manifests && seal_state_ == SealState::none) seal_state_ = SealState::corrupt;
   if (has_marker_) {
     // The marker describes the previous shutdown. Remove it before writing to any log, or a crash would be mistaken for
     // a clean shutdown.
@@ -154,21 +155,22 @@ task<log_result<>> LogDirectory::begin_run(int64_t found, int64_t own, bool mani
   if (had_clean_shutdown_) co_return log_result<>{};
   if (last_run_.had_failed_flush)
     log_warning("{}: a flush failed in the last run; verifying and rewriting unflushed data", path());
-  else if (was_only_killed_)
+  else if (crashed_without_reboot_)
     log_info("{}: unclean shutdown without a reboot; checking only the log tails", path());
-  else if (!was_empty_ && found >= 0)  // not the first startup
+  else if (!was_empty_ && previous_epoch >= 0)  // not the first startup
     log_info("{}: unclean shutdown; recovering unflushed log segments", path());
   // If this startup crashes too, the page cache is still intact.
-  if (was_only_killed_) MOLDAU_CO_CHECK(co_await write_run_file(environment_, path(), own));
+  if (crashed_without_reboot_) MOLDAU_CO_CHECK(co_await write_run_file(environment_, path(), current_epoch));
   co_return log_result<>{};
 }
 
-task<void> LogDirectory::be_ready_to_fail() {
-  if (const auto kept = co_await keep_run_file_open(environment_.files(), health_); !kept)
-    log_warning("{}: cannot open the run file that records log directory failures: {}", path(), kept.error().message());
+task<void> LogDirectory::prepare_run_file() {
+  if (const auto opened = co_await keep_run_file_open(environment_.files(), health_); !opened)
+    log_warning("{}: cannot open the run file that records log directory failures: {}", path(),
+                opened.error().message());
 }
 
-task<log_result<>> LogDirectory::note_running() {
+task<log_result<>> LogDirectory::mark_running() {
   if (is_offline() || health_->needs_recovery()) co_return log_result<>{};
   auto written = co_await write_run_file(environment_, path(), broker_epoch_);
   if (written && is_offline())  // went offline during the write
@@ -185,14 +187,14 @@ task<log_result<>> LogDirectory::read_marker() {
     co_return fail(Error(text.error()));
   }
   has_marker_ = had_clean_shutdown_ = true;
-  previous_broker_epoch_ = broker_epoch_in(as_text(*text));
+  previous_broker_epoch_ = parse_broker_epoch(as_text(*text));
   co_return log_result<>{};
 }
 
 std::unique_ptr<LogDirectory> LogDirectory::offline(runtime::Environment& environment, std::string path,
-                                                    const std::string& why) {
+                                                    const std::string& reason) {
   std::unique_ptr<LogDirectory> directory(new LogDirectory(environment, std::move(path)));
-  directory->health_->set_offline(why);
+  directory->health_->set_offline(reason);
   return directory;
 }
 
@@ -223,12 +225,12 @@ void LogDirectory::fill(LogOptions& options) const {
   options.health = health_;
   options.directory = path() + "/" + partition_directory_name(options.topic, options.partition);
   options.had_clean_shutdown = had_clean_shutdown_;
-  options.was_only_killed = was_only_killed_;
+  options.crashed_without_reboot = crashed_without_reboot_;
   options.had_failed_flush = last_run_.had_failed_flush;
   options.recovery_point = find(recovery_points_, options.topic, options.partition);
   options.log_start_offset = find(log_starts_, options.topic, options.partition);
   options.high_watermark = find(high_watermarks_, options.topic, options.partition);
-  if (seal_state_ == SealState::damaged) options.seal.emplace();
+  if (seal_state_ == SealState::corrupt) options.seal.emplace();
   const SealEntry* entry = seal_.find(options.topic, options.partition);
   // A log that has never been opened successfully has no topic id.
   const bool is_sealed = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
@@ -258,7 +260,7 @@ std::optional<Offset> LogDirectory::cleaner_offset(const std::string& topic, int
   return entry == nullptr ? std::nullopt : std::optional(std::min(found->second, entry->cleaner_offset));
 }
 
-LogDirectory::Checkpointed LogDirectory::checkpointed(const std::string& topic, int32_t partition) const {
+LogDirectory::CheckpointedOffsets LogDirectory::checkpointed(const std::string& topic, int32_t partition) const {
   const auto entry = [&](const Offsets& offsets) {
     const auto found = offsets.find({topic, partition});
     return found == offsets.end() ? std::nullopt : std::optional(found->second);
@@ -274,23 +276,23 @@ task<log_result<>> LogDirectory::write(std::string_view file, Bytes contents) {
                                                          std::move(contents));
   if (written) co_return log_result<>{};
   Error error(written.error());
-  health_->note(error);
-  health_->need_recovery();
+  health_->handle_error(error);
+  health_->require_recovery();
   co_return fail(std::move(error));
 }
 
-task<void> LogDirectory::measure_room() {
+task<void> LogDirectory::update_free_space() {
   const auto space = co_await environment_.files().space(path());
   if (!space) co_return;
-  const auto kept_bytes = static_cast<int64_t>(std::min(space->total_bytes / 100, reserved_max_bytes));
-  const bool had_room = health_->has_room();
-  health_->set_room(static_cast<int64_t>(std::min<uint64_t>(space->free_bytes, INT64_MAX)) - kept_bytes);
-  if (had_room && !health_->has_room())
+  const auto reserved_bytes = static_cast<int64_t>(std::min(space->total_bytes / 100, max_reserved_bytes));
+  const bool had_free_space = health_->has_free_space();
+  health_->set_free_space(static_cast<int64_t>(std::min<uint64_t>(space->free_bytes, INT64_MAX)) - reserved_bytes);
+  if (had_free_space && !health_->has_free_space())
     log_error(
         "log directory {} is full: {} bytes are free, of which {} are reserved for the node; rejecting produce "
         "requests",
-        path(), space->free_bytes, kept_bytes);
-  else if (!had_room && health_->has_room())
+        path(), space->free_bytes, reserved_bytes);
+  else if (!had_free_space && health_->has_free_space())
     log_info("log directory {} is no longer full: {} bytes are free", path(), space->free_bytes);
 }
 
@@ -320,7 +322,7 @@ task<log_result<>> LogDirectory::mark_clean_shutdown(int64_t broker_epoch) {
     co_return fail(Error(ErrorCode::kafka_storage_error, path() + " needs log recovery because a write failed"));
   // The marker also guarantees the index and snapshot writes made while closing the logs.
   if (auto synced = co_await sync_all(); !synced) {
-    health_->note(synced.error());
+    health_->handle_error(synced.error());
     co_return fail(std::move(synced.error()));
   }
   // Remove the run file first: after a clean shutdown another program may write here, which would make it stale.
@@ -350,7 +352,7 @@ task<log_result<>> LogDirectory::remove(std::string name) {
   auto removed = co_await runtime::remove_tree(environment_.files(), path() + "/" + name);
   if (removed || removed.error().error_number == ENOENT) co_return log_result<>{};
   Error error(removed.error());
-  health_->note(error);
+  health_->handle_error(error);
   co_return fail(std::move(error));
 }
 

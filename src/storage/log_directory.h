@@ -34,7 +34,7 @@ class LogDirectory {
                                                                        std::string path);
   // An offline placeholder for a directory that could not be opened.
   static std::unique_ptr<LogDirectory> offline(runtime::Environment& environment, std::string path,
-                                               const std::string& why);
+                                               const std::string& reason);
 
   [[nodiscard]] const std::string& path() const { return health_->path(); }
   [[nodiscard]] const DirectoryHealthPtr& health() const { return health_; }
@@ -43,27 +43,27 @@ class LogDirectory {
   // The broker epoch in the clean shutdown marker (KIP-966); null if the marker is missing or has no epoch.
   [[nodiscard]] std::optional<int64_t> previous_broker_epoch() const { return previous_broker_epoch_; }
   // How the last run ended: "clean", "killed" (a process crash without a reboot), "failed_flush" or "unknown".
-  [[nodiscard]] std::string_view last_stop() const;
+  [[nodiscard]] std::string_view last_shutdown() const;
   // Whether the last run crashed without a reboot, so that the page cache survived and no data was lost. See
   // begin_run() for `previous_epoch`.
-  [[nodiscard]] bool was_only_killed(int64_t found) const;
+  [[nodiscard]] bool crashed_without_reboot(int64_t previous_epoch) const;
   // Whether the last run shut down cleanly and sealed each log's end offset. Valid after begin_run().
   [[nodiscard]] bool was_sealed() const { return seal_state_ == SealState::current && had_clean_shutdown_; }
   // Whether a flush failed in the last run, which then shut down uncleanly.
   [[nodiscard]] bool had_failed_flush() const { return last_run_.had_failed_flush; }
   // Removes a run file from an earlier boot. Otherwise an early flush failure in this run would be recorded in it, and
   // the next startup would ignore that record.
-  runtime::task<log_result<>> forget_older_boot();
+  runtime::task<log_result<>> remove_stale_run_file();
   // Opens the run file, so that a directory failure can be recorded immediately. Called by begin_run().
-  runtime::task<void> be_ready_to_fail();
+  runtime::task<void> prepare_run_file();
   // Call before opening any log. Removes the clean shutdown marker. `previous_epoch` is this broker's epoch in the
   // cluster metadata before startup (-1 if none), which identifies the directory's last writer; `current_epoch` is this
   // run's. `trust_manifests` means that no other program has written here, so a missing or stale seal is treated as
   // corrupt.
-  runtime::task<log_result<>> begin_run(int64_t found, int64_t own, bool manifests_count = false);
+  runtime::task<log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests = false);
   // Call once all logs are opened and recovered. Writes the run file, from which the next startup determines how this
   // run ended.
-  runtime::task<log_result<>> note_running();
+  runtime::task<log_result<>> mark_running();
 
   // The partition directories found at startup, except __cluster_metadata, sorted by name.
   [[nodiscard]] const std::vector<FoundPartition>& found() const { return found_; }
@@ -75,12 +75,12 @@ class LogDirectory {
   [[nodiscard]] std::optional<Offset> cleaner_offset(const std::string& topic, int32_t partition) const;
 
   // A partition's checkpointed offsets at startup; null where there is no entry.
-  struct Checkpointed {
+  struct CheckpointedOffsets {
     std::optional<Offset> recovery_point;
     std::optional<Offset> log_start;
     std::optional<Offset> high_watermark;
   };
-  [[nodiscard]] Checkpointed checkpointed(const std::string& topic, int32_t partition) const;
+  [[nodiscard]] CheckpointedOffsets checkpointed(const std::string& topic, int32_t partition) const;
 
   // The checkpoints as read at startup, sorted by topic and partition.
   [[nodiscard]] std::vector<PartitionOffset> recovery_points() const { return list(recovery_points_); }
@@ -112,7 +112,7 @@ class LogDirectory {
 
   // Measures the space available for client records: the free space minus a reserve of 1% of the disk, capped at 64
   // MiB.
-  runtime::task<void> measure_room();
+  runtime::task<void> update_free_space();
 
  private:
   using Offsets = std::map<std::pair<std::string, int32_t>, Offset>;
@@ -121,7 +121,7 @@ class LogDirectory {
   runtime::task<log_result<>> load();
   runtime::task<log_result<>> read_marker();
   runtime::task<log_result<>> read_seal();
-  runtime::task<log_result<>> renew_seal(int64_t found);
+  runtime::task<log_result<>> renew_seal(int64_t previous_epoch);
   runtime::task<log_result<>> sync_all();
   runtime::task<log_result<Offsets>> read(std::string_view file);
   runtime::task<log_result<>> write(std::string_view file, Bytes contents);
@@ -135,10 +135,10 @@ class LogDirectory {
   bool was_empty_ = false;
   bool had_clean_shutdown_ = false;
   LastRun last_run_;
-  bool was_only_killed_ = false;
+  bool crashed_without_reboot_ = false;
   int64_t broker_epoch_ = -1;
   std::optional<int64_t> previous_broker_epoch_;
-  enum class SealState : uint8_t { none, damaged, current };
+  enum class SealState : uint8_t { none, corrupt, current };
   SealState seal_state_ = SealState::none;
   DirectorySeal seal_;
   bool has_marker_ = false;

@@ -11,9 +11,9 @@ TEST(PartitionDirectory, name_is_split_at_the_last_dash) {
   EXPECT_EQ(parse_partition_directory("a-b-12"), (PartitionDirectory{"a-b", 12, PartitionDirectoryKind::live}));
   EXPECT_EQ(parse_partition_directory("a.b-0.0eeba455d592462a8f6c375799be8405-delete"),
             (PartitionDirectory{"a.b", 0, PartitionDirectoryKind::deleted}));
-  for (const char* wrong :
+  for (const char* invalid :
        {"", "-1", "a", "a-", "a-b", "a--", "lost+found", "a-0-delete", "a-0.-delete", "a-99999999999"})
-    EXPECT_EQ(parse_partition_directory(wrong), std::nullopt) << wrong;
+    EXPECT_EQ(parse_partition_directory(invalid), std::nullopt) << invalid;
 }
 
 TEST(PartitionDirectory, deletion_name_truncates_a_long_topic_name) {
@@ -71,20 +71,20 @@ TEST(LogDirectory, reserves_disk_space_for_internal_use) {
   const auto directory = now(LogDirectory::open(environment, "/data"));
   ASSERT_TRUE(directory);
   const DirectoryHealthPtr health = (*directory)->health();
-  EXPECT_TRUE(health->take_room(INT32_MAX)) << "not measured yet";
+  EXPECT_TRUE(health->try_reserve_space(INT32_MAX)) << "not measured yet";
   environment.disk.total_space_bytes = 1'000'000;
   environment.disk.free_space_bytes = 10'100;
-  now((*directory)->measure_room());
-  EXPECT_TRUE(health->take_room(60));
-  EXPECT_FALSE(health->take_room(60)) << "appends since the measurement must count";
-  EXPECT_FALSE(health->take_room(1)) << "a small append overtook a larger append";
-  EXPECT_FALSE(health->has_room());
-  now((*directory)->measure_room());
-  EXPECT_TRUE(health->take_room(100));
+  now((*directory)->update_free_space());
+  EXPECT_TRUE(health->try_reserve_space(60));
+  EXPECT_FALSE(health->try_reserve_space(60)) << "appends since the measurement must count";
+  EXPECT_FALSE(health->try_reserve_space(1)) << "a small append overtook a larger append";
+  EXPECT_FALSE(health->has_free_space());
+  now((*directory)->update_free_space());
+  EXPECT_TRUE(health->try_reserve_space(100));
   environment.disk.total_space_bytes = environment.disk.free_space_bytes = 1'000'000'000'000;
-  now((*directory)->measure_room());
-  EXPECT_TRUE(health->take_room(1'000'000'000'000 - 64 * 1024 * 1024));
-  EXPECT_FALSE(health->take_room(1));
+  now((*directory)->update_free_space());
+  EXPECT_TRUE(health->try_reserve_space(1'000'000'000'000 - 64 * 1024 * 1024));
+  EXPECT_FALSE(health->try_reserve_space(1));
 }
 
 TEST(LogDirectory, failed_write_prevents_the_clean_shutdown_marker) {

@@ -29,7 +29,7 @@ bool Log::is_flush_due(int64_t now_ms) const {
 
 task<Error> Log::flush_failed(runtime::IoError error) {
   // Out of file descriptors: no sync was attempted, so nothing was lost.
-  if (error.is_shortage()) co_return Error(error);
+  if (error.is_resource_exhausted()) co_return Error(error);
   co_await record_failed_flush(files(), state_.options.health, error.message());
   co_return Error(error);
 }
@@ -51,24 +51,24 @@ task<log_result<>> Log::sync_directory() {
 
 // The files stay valid without the mutex: only truncation changes data below `offset`, and it lowers the recovery point
 // itself.
-task<log_result<Log::Unsynced>> Log::unsynced_files(Offset from, Offset offset) {
+task<log_result<Log::UnsyncedFiles>> Log::unsynced_files(Offset from, Offset offset) {
   const Locked held(*this, co_await mutex_.lock());
-  if (is_closed_) co_return Unsynced{};
+  if (is_closed_) co_return UnsyncedFiles{};
   // Unlike a flush, a commit can ignore removals: the records after them are in a new file, which forces a directory
   // sync.
-  Unsynced unsynced{.has_new_names = state_.durability.has_removals_behind(from),
-                    .active_base = active().base_offset()};
+  UnsyncedFiles unsynced{.has_new_files = state_.durability.has_removals_after(from),
+                         .active_base = active().base_offset()};
   for (const SegmentPtr& segment : segments_between(from, offset)) {
-    auto settled = co_await segment->settle(config());
-    if (!settled) co_return fail(noted(std::move(settled.error())));
-    unsynced.files.insert(unsynced.files.end(), settled->begin(), settled->end());
-    unsynced.has_new_names = unsynced.has_new_names || segment->base_offset() >= from;
+    auto segment_files = co_await segment->prepare_flush(config());
+    if (!segment_files) co_return fail(handle_error(std::move(segment_files.error())));
+    unsynced.files.insert(unsynced.files.end(), segment_files->begin(), segment_files->end());
+    unsynced.has_new_files = unsynced.has_new_files || segment->base_offset() >= from;
   }
   for (const Offset snapshot : state_.producers.snapshots()) {
     if (snapshot <= from || snapshot > offset) continue;
     auto opened = co_await state_.open_file(file_path(directory(), snapshot, FileKind::producer_snapshot),
                                             runtime::OpenMode::read_write);
-    if (!opened && opened.error().error_number != ENOENT) co_return fail(noted(Error(opened.error())));
+    if (!opened && opened.error().error_number != ENOENT) co_return fail(handle_error(Error(opened.error())));
     if (opened) unsynced.files.push_back(std::move(*opened));
   }
   co_return unsynced;
@@ -76,7 +76,7 @@ task<log_result<Log::Unsynced>> Log::unsynced_files(Offset from, Offset offset) 
 
 task<log_result<>> Log::flush_below(Offset offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
-  const auto turn = co_await flushing_.lock();
+  const auto flush_lock = co_await flushing_.lock();
   // The previous flush may have failed. The kernel then marks its pages clean, so another fsync would succeed without
   // writing them.
   bool has_failed = is_offline();
@@ -88,11 +88,11 @@ task<log_result<>> Log::flush_below(Offset offset) {
   const uint64_t truncations = truncations_;
   const Offset from = recovery_point();
   while (offset > recovery_point()) {
-    MOLDAU_CO_TRY(const Unsynced unsynced, co_await unsynced_files(from, offset));
+    MOLDAU_CO_TRY(const UnsyncedFiles unsynced, co_await unsynced_files(from, offset));
     MOLDAU_CO_CHECK(co_await sync(unsynced.files));
-    bool needs_directory = unsynced.has_new_names;
-    if (MOLDAU_MUTANT("new-segment-directory-unsynced")) needs_directory = false;
-    if (needs_directory) MOLDAU_CO_CHECK(co_await sync_directory());
+    bool needs_directory_sync = unsynced.has_new_files;
+    if (MOLDAU_MUTANT("new-segment-directory-unsynced")) needs_directory_sync = false;
+    if (needs_directory_sync) MOLDAU_CO_CHECK(co_await sync_directory());
     const Locked held(*this, co_await mutex_.lock());
     if (is_closed_ || truncations != truncations_) break;
     // If the active segment was rolled concurrently, flush again: its final index entries and the new snapshot would
@@ -100,7 +100,7 @@ task<log_result<>> Log::flush_below(Offset offset) {
     bool was_rolled = unsynced.active_base < offset && active().base_offset() != unsynced.active_base;
     if (MOLDAU_MUTANT("roll-during-flush-unsynced")) was_rolled = false;
     if (was_rolled) continue;
-    if (offset > recovery_point()) state_.durability.note_flush(std::min(offset, end_.offset), now_ms());
+    if (offset > recovery_point()) state_.durability.on_flush(std::min(offset, end_.offset), now_ms());
     break;
   }
   co_return log_result<>{};
@@ -114,7 +114,7 @@ task<log_result<Log::Commit>> Log::begin_commit() {
   const Offset from = durable_end_offset();
   for (const SegmentPtr& segment : segments_between(from, commit.end)) {
     auto file = co_await segment->log_file();
-    if (!file) co_return fail(noted(std::move(file.error())));
+    if (!file) co_return fail(handle_error(std::move(file.error())));
     commit.files.push_back(std::move(*file));
     commit.has_new_files = commit.has_new_files || segment->base_offset() >= from;
   }
@@ -122,7 +122,7 @@ task<log_result<Log::Commit>> Log::begin_commit() {
 }
 
 void Log::end_commit(const Commit& commit) {
-  if (commit.truncations == truncations_) state_.durability.note_commit(std::min(commit.end, end_.offset));
+  if (commit.truncations == truncations_) state_.durability.on_commit(std::min(commit.end, end_.offset));
 }
 
 }  // namespace moldau::storage

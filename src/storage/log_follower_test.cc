@@ -33,13 +33,13 @@ TEST(LogFollower, indexes_multiple_aborted_transactions_in_one_append) {
   LogWorld world;
   world.config.index_interval_bytes = 1;
   world.open();
-  Bytes several;
-  add(several, transactional(0, 7, 0));
-  add(several, abort_of(1, 7));
-  add(several, transactional(2, 7, 1));
-  add(several, abort_of(3, 7));
-  add(several, transactional(4, 8, 0));
-  ASSERT_TRUE(now(world.log->append_as_follower(several, LeaderEpoch(0))));
+  Bytes batches;
+  add(batches, transactional(0, 7, 0));
+  add(batches, abort_of(1, 7));
+  add(batches, transactional(2, 7, 1));
+  add(batches, abort_of(3, 7));
+  add(batches, transactional(4, 8, 0));
+  ASSERT_TRUE(now(world.log->append_as_follower(batches, LeaderEpoch(0))));
   const auto aborted = now(world.log->aborted_between(Offset(0), Offset(5)));
   ASSERT_TRUE(aborted);
   ASSERT_EQ(aborted->size(), 2U);
@@ -55,16 +55,16 @@ TEST(LogFollower, indexes_multiple_aborted_transactions_in_one_append) {
 TEST(LogFollower, new_leader_deduplicates_a_replicated_batch) {
   LogWorld world;
   world.open();
-  protocol::BatchOptions sent{.leader_epoch = LeaderEpoch(0),
-                              .producer_id = ProducerId(7),
-                              .producer_epoch = ProducerEpoch(0),
-                              .base_sequence = 0};
-  const Bytes batch = batch_of(3, MemoryEnvironment::first_clock_ms, sent);
+  protocol::BatchOptions options{.leader_epoch = LeaderEpoch(0),
+                                 .producer_id = ProducerId(7),
+                                 .producer_epoch = ProducerEpoch(0),
+                                 .base_sequence = 0};
+  const Bytes batch = batch_of(3, MemoryEnvironment::first_clock_ms, options);
   ASSERT_TRUE(now(world.log->append_as_follower(batch, LeaderEpoch(0))));
   world.log->begin_leader_epoch(LeaderEpoch(1));
-  const auto repeat = append(world, batch, 1);
-  ASSERT_TRUE(repeat) << repeat.error().message;
-  EXPECT_TRUE(repeat->is_duplicate);
+  const auto retry = append(world, batch, 1);
+  ASSERT_TRUE(retry) << retry.error().message;
+  EXPECT_TRUE(retry->is_duplicate);
   EXPECT_EQ(world.log->log_end_offset(), Offset(3));
 }
 

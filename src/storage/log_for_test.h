@@ -27,21 +27,21 @@ struct LogWorld {
   ~LogWorld() { crash(); }
 
   LogOptions options() {
-    LogOptions made;
-    made.environment = &environment;
-    made.open_files = &open_files;
-    made.health = health;
-    made.directory = "/data/t-0";
-    made.topic = "t";
-    made.topic_id = Uuid{1, 2};
-    made.config = config;
-    made.producers = producers;
-    return made;
+    LogOptions log_options;
+    log_options.environment = &environment;
+    log_options.open_files = &open_files;
+    log_options.health = health;
+    log_options.directory = "/data/t-0";
+    log_options.topic = "t";
+    log_options.topic_id = Uuid{1, 2};
+    log_options.config = config;
+    log_options.producers = producers;
+    return log_options;
   }
   void open() { open(options()); }
-  void open(LogOptions with) {
+  void open(LogOptions log_options) {
     report = {};
-    auto opened = now(Log::open(std::move(with), &report));
+    auto opened = now(Log::open(std::move(log_options), &report));
     MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().message.c_str());
     log = std::move(*opened);
   }
@@ -53,12 +53,12 @@ struct LogWorld {
   }
   // Reopens the log after a shutdown. The offsets stand in for the log directory's checkpoints.
   void reopen(bool clean, Offset recovery_point, Offset log_start = Offset(0), Offset high_watermark = Offset(0)) {
-    LogOptions again = options();
-    again.had_clean_shutdown = clean;
-    again.recovery_point = recovery_point;
-    again.log_start_offset = log_start;
-    again.high_watermark = high_watermark;
-    open(std::move(again));
+    LogOptions log_options = options();
+    log_options.had_clean_shutdown = clean;
+    log_options.recovery_point = recovery_point;
+    log_options.log_start_offset = log_start;
+    log_options.high_watermark = high_watermark;
+    open(std::move(log_options));
   }
   [[nodiscard]] std::string path(const char* name) const { return std::string("/data/t-0/") + name; }
 };
@@ -81,10 +81,10 @@ inline void put_file(LogWorld& world, const char* name, Bytes bytes) {
 inline void add(Bytes& to, const Bytes& more) { to.insert(to.end(), more.begin(), more.end()); }
 
 inline log_result<AppendInfo> append(LogWorld& world, Bytes batch, int32_t leader_epoch = 0) {
-  LeaderAppend wanted;
-  wanted.records = batch;
-  wanted.leader_epoch = LeaderEpoch(leader_epoch);
-  auto info = now(world.log->append_as_leader(wanted));
+  LeaderAppend request;
+  request.records = batch;
+  request.leader_epoch = LeaderEpoch(leader_epoch);
+  auto info = now(world.log->append_as_leader(request));
   return info;
 }
 
@@ -92,8 +92,8 @@ inline log_result<AppendInfo> append(LogWorld& world, Bytes batch, int32_t leade
 inline Bytes bytes_of(const ReadInfo& info) {
   Bytes bytes(info.size_bytes);
   if (info.file == nullptr) return bytes;
-  const auto got = now(info.file->read_at(info.position, bytes));
-  MOLDAU_ASSERT(got.has_value() && *got == bytes.size());
+  const auto bytes_read = now(info.file->read_at(info.position, bytes));
+  MOLDAU_ASSERT(bytes_read.has_value() && *bytes_read == bytes.size());
   return bytes;
 }
 

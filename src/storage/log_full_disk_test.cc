@@ -36,28 +36,28 @@ task<void> fill_and_delete(Disk& disk, Log& log) {
   EXPECT_FALSE(log.is_offline());
 }
 
-task<void> repeat_all(Log& log) {
+task<void> retry_all_batches(Log& log) {
   for (int i = 0; i <= producers; ++i) {
     Bytes batch = first_batch_of(i);
-    const auto repeat = co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)});
-    EXPECT_TRUE(repeat && repeat->is_duplicate)
-        << "producer " << i << (repeat ? " was not deduplicated" : repeat.error().message);
+    const auto retry = co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)});
+    EXPECT_TRUE(retry && retry->is_duplicate)
+        << "producer " << i << (retry ? " was not deduplicated" : retry.error().message);
   }
 }
 
 TEST(LogFullDisk, retention_frees_space_without_losing_producer_state) {
-  for (const bool was_only_killed : {true, false}) {
-    SCOPED_TRACE(was_only_killed);
+  for (const bool crashed_without_reboot : {true, false}) {
+    SCOPED_TRACE(crashed_without_reboot);
     SimulatedLogWorld world(1);
     Disk& disk = world.node.disk;
     world.options.config.retention_bytes = 1;
     world.options.config.retention_ms = -1;
-    world.tell([&disk](Log& log) { return fill_and_delete(disk, log); });
+    world.run_until_idle([&disk](Log& log) { return fill_and_delete(disk, log); });
     world.kill();
     disk.capacity_bytes = UINT64_MAX;
     world.options.log_start_offset = Offset(producers);
-    world.options.was_only_killed = was_only_killed;
-    world.run(repeat_all);
+    world.options.crashed_without_reboot = crashed_without_reboot;
+    world.run(retry_all_batches);
   }
 }
 

@@ -19,26 +19,28 @@ task<log_result<>> LogLoader::check_gaps() {
   for (const SegmentPtr& segment : all_segments(log_.segments)) {
     const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
     if (next == nullptr) break;
-    const SegmentFacts* facts = listed(segment->base_offset());
-    bool is_as_listed = facts != nullptr && facts != &manifest_->back() && facts->size_bytes == segment->size_bytes();
+    const SegmentSummary* summary = manifest_entry(segment->base_offset());
+    bool matches_manifest =
+        summary != nullptr && summary != &manifest_->back() && summary->size_bytes == segment->size_bytes();
     // The last listed segment may have grown since the manifest was written. If it is missing, only the gap shows
     // whether records were lost.
-    if (is_as_listed && facts + 1 == &manifest_->back() && !MOLDAU_MUTANT("last-listed-segment-taken-for-empty"))
-      is_as_listed = facts[1].size_bytes > 0 || log_.segments.contains(facts[1].base_offset);
-    const bool was_recovered = !has_kept_writes() && next->base_offset() >= options.recovery_point;
-    if (is_as_listed || next->base_offset() <= options.log_start_offset || !(options.keeps_manifest || was_recovered))
+    if (matches_manifest && summary + 1 == &manifest_->back() && !MOLDAU_MUTANT("last-listed-segment-taken-for-empty"))
+      matches_manifest = summary[1].size_bytes > 0 || log_.segments.contains(summary[1].base_offset);
+    const bool was_recovered = !all_writes_survived() && next->base_offset() >= options.recovery_point;
+    if (matches_manifest || next->base_offset() <= options.log_start_offset ||
+        !(options.keeps_manifest || was_recovered))
       continue;
     const auto end = co_await segment->read_next_offset();
     if (!end || *end >= next->base_offset()) continue;  // unreadable data is quarantined later
-    const std::string what = fmt::format("offsets {} to {} are missing after {}", *end, next->base_offset() - 1,
-                                         segment->path(FileKind::log));
+    const std::string message = fmt::format("offsets {} to {} are missing after {}", *end, next->base_offset() - 1,
+                                            segment->path(FileKind::log));
     if (is_torn_at(*segment, *end)) {
-      log_warning("{}; they were never flushed", what);
+      log_warning("{}; they were never flushed", message);
       co_return co_await drop_segments_after(segment->base_offset(), false);
     }
-    MOLDAU_CO_TRY(const bool is_damage, co_await is_gap_damage(segment, next->base_offset()));
-    if (!is_damage) continue;
-    damaged(what, {.from = segment->base_offset()});
+    MOLDAU_CO_TRY(const bool is_corruption, co_await is_gap_corruption(segment, next->base_offset()));
+    if (!is_corruption) continue;
+    report_corruption(message, {.from = segment->base_offset()});
     // Consumers must not silently skip the missing offsets, even if this is the only replica.
     if (segment->layout().is_dense) segment->layout().end_offset = next->base_offset();
   }
@@ -47,17 +49,17 @@ task<log_result<>> LogLoader::check_gaps() {
 
 // A power loss can drop whole batches from the end of a closed segment while later segments survive.
 bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
-  if (has_kept_writes() || end < std::max(log_.options.recovery_point, written_end_)) return false;
+  if (all_writes_survived() || end < std::max(log_.options.recovery_point, written_end_)) return false;
   if (MOLDAU_MUTANT("lost-end-of-segment-skipped")) return false;
-  const SegmentFacts* facts = listed(segment.base_offset());
-  if (facts != nullptr && facts->size_bytes > segment.size_bytes()) return true;
+  const SegmentSummary* summary = manifest_entry(segment.base_offset());
+  if (summary != nullptr && summary->size_bytes > segment.size_bytes()) return true;
   const bool is_compacted = log_.config().is_compacted;
   if (segment.layout().is_dense && !is_compacted) return true;
   // The roll itself may have been interrupted. If later segments contain batches, the gap may predate the crash, so
   // keep them.
   const bool is_last_with_records = std::all_of(log_.segments.upper_bound(segment.base_offset()), log_.segments.end(),
                                                 [](const auto& later) { return later.second->size_bytes() == 0; });
-  return is_last_with_records && (!is_compacted || facts != nullptr || may_be_in_first_roll());
+  return is_last_with_records && (!is_compacted || summary != nullptr || may_be_in_first_roll());
 }
 
 bool LogLoader::may_be_in_first_roll() const {
@@ -79,27 +81,27 @@ static task<log_result<bool>> is_dense(SegmentPtr segment) {
   co_return layout.is_dense;
 }
 
-task<log_result<bool>> LogLoader::is_gap_damage(SegmentPtr segment, Offset next_base) {
+task<log_result<bool>> LogLoader::is_gap_corruption(SegmentPtr segment, Offset next_base) {
   if (MOLDAU_MUTANT("gap-between-segments-believed")) co_return false;
   const bool is_compacted = log_.config().is_compacted;
   if (!log_.options.keeps_manifest) co_return segment->layout().is_dense && !is_compacted;
-  if (is_manifest_damaged_) co_return true;
+  if (is_manifest_corrupt_) co_return true;
   if (manifest_ && manifest_->empty()) co_return false;  // the gaps come from `moldau log salvage`
   if (!is_compacted) co_return true;                     // false positive if it was once compacted
-  const auto& manifest = manifest_ ? manifest_ : void_manifest_;
+  const auto& manifest = manifest_ ? manifest_ : unsealed_manifest_;
   if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();  // no seal: Kafka wrote this log
-  const auto facts = std::ranges::find(*manifest, segment->base_offset(), &SegmentFacts::base_offset);
+  const auto summary = std::ranges::find(*manifest, segment->base_offset(), &SegmentSummary::base_offset);
   // A segment before the last listed one is absent from the manifest while it is being replaced.
-  if (facts == manifest->end()) co_return manifest_ && segment->base_offset() > manifest->back().base_offset;
+  if (summary == manifest->end()) co_return manifest_ && segment->base_offset() > manifest->back().base_offset;
   if (manifest_) co_return true;
   // An unsealed manifest still applies unless the log has rolled since, in which case Apache Kafka may have compacted
   // it.
-  const bool has_its_size = facts + 1 != manifest->end() && facts->size_bytes == segment->size_bytes();
+  const bool has_listed_size = summary + 1 != manifest->end() && summary->size_bytes == segment->size_bytes();
   if (log_.active().base_offset() <= manifest->back().base_offset && !MOLDAU_MUTANT("void-manifest-ignored"))
-    co_return !has_its_size || facts[1].base_offset < next_base;
+    co_return !has_listed_size || summary[1].base_offset < next_base;
   // However, a backup copied over the log also restores its manifest, and leaves a gap before the newer segments. The
   // two cases can be told apart because compaction rarely removes only the end of a segment.
-  if (has_its_size || MOLDAU_MUTANT("older-manifest-believed")) co_return false;
+  if (has_listed_size || MOLDAU_MUTANT("older-manifest-believed")) co_return false;
   co_return co_await is_dense(std::move(segment));
 }
 

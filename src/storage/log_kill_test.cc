@@ -10,30 +10,30 @@ namespace {
 
 using runtime::task;
 
-struct KillStory : SimulatedLogWorld {
-  explicit KillStory(uint64_t seed) : SimulatedLogWorld(seed), history(seed) {
+struct KillScenario : SimulatedLogWorld {
+  explicit KillScenario(uint64_t seed) : SimulatedLogWorld(seed), history(seed) {
     options = compacted_log_options();
     options.config.segment_bytes = 24'000;
     options.config.segment_index_bytes = 8192;
     options.config.index_interval_bytes = 60;  // index most batches, so that the index is written often
     options.replay_limit_bytes = 3'000;
-    open_files_max = 64;
+    max_open_files = 64;
   }
   History history;
   Offset acknowledged{0};
   Offset recovery_point{0};
 };
 
-task<void> write(Log& log, KillStory& story) {
+task<void> write(Log& log, KillScenario& scenario) {
   for (int i = 0; i < 400; ++i) {
-    co_await story.history.append_something(log, log.environment().wall_clock_ms());
-    story.acknowledged = log.log_end_offset();
+    co_await scenario.history.append_random(log, log.environment().wall_clock_ms());
+    scenario.acknowledged = log.log_end_offset();
     if (i % 60 == 59) EXPECT_TRUE(co_await log.roll());
-    if (i == 130) EXPECT_TRUE(co_await story.history.clean_all(log));
+    if (i == 130) EXPECT_TRUE(co_await scenario.history.clean_all(log));
     if (i == 150) EXPECT_TRUE(co_await log.delete_records_before(Offset(40)));
     if (i == 200 || i == 290) EXPECT_TRUE(co_await log.flush());
     if (i % 100 == 70) EXPECT_TRUE(co_await log.take_producer_snapshot());
-    story.recovery_point = log.recovery_point();
+    scenario.recovery_point = log.recovery_point();
   }
 }
 
@@ -64,7 +64,7 @@ task<std::string> describe(Log& log) {
   co_return text;
 }
 
-task<std::string> describe_times(Log& log, const History& history) {
+task<std::string> describe_timestamp_lookups(Log& log, const History& history) {
   std::string text;
   for (const auto& [offset, record] : history.written()) {
     const auto found = co_await log.offset_for_timestamp(record.timestamp_ms);
@@ -74,87 +74,87 @@ task<std::string> describe_times(Log& log, const History& history) {
   co_return text;
 }
 
-struct Found {
+struct RecoveredState {
   std::string description;
   std::vector<AbortedTransaction> aborted;
   Offset end{0};
 };
 
-task<void> look(Log& log, KillStory& story, bool goes_on, Found& found) {
+task<void> inspect_log(Log& log, KillScenario& scenario, bool should_continue, RecoveredState& found) {
   // Snapshots do not record transactions that completed above the high watermark, even after a clean shutdown.
   log.update_high_watermark(log.log_end_offset());
-  found.description = co_await describe(log) + co_await describe_times(log, story.history);
+  found.description = co_await describe(log) + co_await describe_timestamp_lookups(log, scenario.history);
   found.end = log.log_end_offset();
   found.aborted = *co_await log.aborted_between(Offset(0), found.end);
-  if (goes_on) {
+  if (should_continue) {
     for (int i = 0; i < 20; ++i) {
       protocol::BatchBuilder builder(protocol::BatchOptions{});
       builder.append(log.environment().wall_clock_ms(), as_bytes("later"), as_bytes("value"));
       Bytes batch = builder.finish();
       EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
     }
-    if (story.history.pick(2) == 0) EXPECT_TRUE(co_await log.roll());
+    if (scenario.history.pick(2) == 0) EXPECT_TRUE(co_await log.roll());
     EXPECT_TRUE(co_await log.flush());
-    story.recovery_point = log.recovery_point();
+    scenario.recovery_point = log.recovery_point();
     EXPECT_EQ(log.recovery_point(), log.log_end_offset());
-    found.description = co_await describe_times(log, story.history);
+    found.description = co_await describe_timestamp_lookups(log, scenario.history);
   }
 }
 
-Found open_and_end(KillStory& story, bool was_only_killed, bool goes_on = false) {
-  story.options.recovery_point = story.recovery_point;
-  story.options.was_only_killed = was_only_killed;
-  Found found;
-  story.tell([&](Log& log) { return look(log, story, goes_on, found); });
-  if (goes_on)
-    story.cut_power();
+RecoveredState recover_and_crash(KillScenario& scenario, bool crashed_without_reboot, bool should_continue = false) {
+  scenario.options.recovery_point = scenario.recovery_point;
+  scenario.options.crashed_without_reboot = crashed_without_reboot;
+  RecoveredState found;
+  scenario.run_until_idle([&](Log& log) { return inspect_log(log, scenario, should_continue, found); });
+  if (should_continue)
+    scenario.cut_power();
   else
-    story.kill();
+    scenario.kill();
   return found;
 }
 
 // Kills the process after `changes` disk changes. Returns false if the scenario finished first.
-bool write_and_kill(KillStory& story, int changes) {
-  story.node.disk_faults.slow = 0;
-  story.start([&story](Log& log) { return write(log, story); });
-  if (!run_until_changed(story.world, story.node, changes, story.is_told)) return false;
-  story.kill();
-  story.node.disk_faults.later = 0.1;
+bool write_and_kill(KillScenario& scenario, int changes) {
+  scenario.node.disk_faults.slow = 0;
+  scenario.start([&scenario](Log& log) { return write(log, scenario); });
+  if (!run_until_changed(scenario.world, scenario.node, changes, scenario.is_finished)) return false;
+  scenario.kill();
+  scenario.node.disk_faults.deferred = 0.1;
   return true;
 }
 
 // Returns false if the scenario finished with fewer than `changes` disk changes.
-bool compare(uint64_t seed, int changes, int& looks_at_the_end) {
-  Found whole;
-  for (const bool was_only_killed : {false, true}) {
-    KillStory story(seed);
-    if (!write_and_kill(story, changes)) return false;
-    const Found found = open_and_end(story, was_only_killed);
-    EXPECT_TRUE(story.report.damage.empty()) << story.report.damage.front();
-    EXPECT_GE(found.end, story.acknowledged);
-    if (!was_only_killed) {
-      whole = found;
+bool compare(uint64_t seed, int changes, int& tail_recoveries) {
+  RecoveredState fully_recovered;
+  for (const bool crashed_without_reboot : {false, true}) {
+    KillScenario scenario(seed);
+    if (!write_and_kill(scenario, changes)) return false;
+    const RecoveredState found = recover_and_crash(scenario, crashed_without_reboot);
+    EXPECT_TRUE(scenario.report.corruption.empty()) << scenario.report.corruption.front();
+    EXPECT_GE(found.end, scenario.acknowledged);
+    if (!crashed_without_reboot) {
+      fully_recovered = found;
       continue;
     }
-    EXPECT_EQ(found.description, whole.description);
+    EXPECT_EQ(found.description, fully_recovered.description);
     // Compaction can index aborted transactions whose records were removed. Full recovery misses those, or starts them
     // at the first remaining record.
-    for (const AbortedTransaction& each : whole.aborted) {
-      const auto is_same = [&each](const AbortedTransaction& other) {
-        return other.producer_id == each.producer_id && other.last_offset == each.last_offset &&
-               other.first_offset <= each.first_offset;
+    for (const AbortedTransaction& transaction : fully_recovered.aborted) {
+      const auto is_same = [&transaction](const AbortedTransaction& other) {
+        return other.producer_id == transaction.producer_id && other.last_offset == transaction.last_offset &&
+               other.first_offset <= transaction.first_offset;
       };
-      EXPECT_EQ(std::ranges::count_if(found.aborted, is_same), 1)
-          << fmt::format("{} from {} to {}", each.producer_id, each.first_offset, each.last_offset);
+      EXPECT_EQ(std::ranges::count_if(found.aborted, is_same), 1) << fmt::format(
+          "{} from {} to {}", transaction.producer_id, transaction.first_offset, transaction.last_offset);
     }
-    if (story.report.segments_recovered == 1) ++looks_at_the_end;
+    if (scenario.report.segments_recovered == 1) ++tail_recoveries;
     // Recover again, then once more after losing the page cache.
-    const Found again = open_and_end(story, true);
-    EXPECT_EQ(again.description, whole.description);
-    EXPECT_EQ(again.aborted, found.aborted);
-    const Found before = open_and_end(story, true, true);
-    const Found after = open_and_end(story, false);
-    EXPECT_EQ(after.end, story.recovery_point);
+    const RecoveredState recovered_again = recover_and_crash(scenario, true);
+    EXPECT_EQ(recovered_again.description, fully_recovered.description);
+    EXPECT_EQ(recovered_again.aborted, found.aborted);
+    const RecoveredState before = recover_and_crash(scenario, true, true);
+    const RecoveredState after = recover_and_crash(scenario, false);
+    EXPECT_EQ(after.end, scenario.recovery_point);
     EXPECT_TRUE(after.description.ends_with(before.description)) << before.description << "\n" << after.description;
   }
   return true;
@@ -165,18 +165,18 @@ TEST(LogKill, tail_recovery_matches_full_recovery) {
   set_log_level(LogLevel::off);
   constexpr int changes_between_kills = has_sanitizer ? 90 : 9;
   int kills = 0;
-  int looks = 0;
+  int tail_recoveries = 0;
   for (uint64_t seed = 1; seed <= 2 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     for (int changes = static_cast<int>(seed); !testing::Test::HasFailure(); changes += changes_between_kills) {
       SCOPED_TRACE(fmt::format("kill after {} changes", changes));
-      if (!compare(seed, changes, looks)) break;
+      if (!compare(seed, changes, tail_recoveries)) break;
       ++kills;
     }
   }
   RecordProperty("kills", kills);
   EXPECT_GT(kills, static_cast<int>(rounds_for_test(140)));
-  EXPECT_GT(looks, kills - (has_sanitizer ? 4 : 20)) << "the earliest kills happen before the log exists";
+  EXPECT_GT(tail_recoveries, kills - (has_sanitizer ? 4 : 20)) << "the earliest kills happen before the log exists";
   set_log_level(level);
 }
 

@@ -10,18 +10,18 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-task<log_result<>> LogLoader::clear_leftovers() {
+task<log_result<>> LogLoader::remove_temp_files() {
   runtime::FileSystem& files = log_.files();
-  auto listed = co_await files.list(log_.directory());
-  if (!listed && listed.error().error_number == ENOENT) {
+  auto entries = co_await files.list(log_.directory());
+  if (!entries && entries.error().error_number == ENOENT) {
     MOLDAU_CO_CHECK(co_await files.create_directories(log_.directory()));
     MOLDAU_CO_CHECK(co_await files.sync_directory(log_.options.health->path()));
     co_return log_result<>{};
   }
-  if (!listed) co_return fail(Error(listed.error()));
+  if (!entries) co_return fail(Error(entries.error()));
   std::vector<SegmentFileName> cleaned;
   std::vector<SegmentFileName> swaps;
-  for (const runtime::DirectoryEntry& entry : *listed) {
+  for (const runtime::DirectoryEntry& entry : *entries) {
     if (entry.is_directory) continue;
     const auto name = parse_file_name(entry.name);
     if (!name) {
@@ -44,17 +44,17 @@ task<log_result<>> LogLoader::clear_leftovers() {
     }
   }
   // A .swap file at or after the first .cleaned file belongs to the same incomplete compaction, so it is discarded too.
-  Offset unfinished(INT64_MAX);
-  for (const SegmentFileName& name : cleaned) unfinished = std::min(unfinished, name.base_offset);
-  std::vector<SegmentFileName> finished;
+  Offset min_cleaned_offset(INT64_MAX);
+  for (const SegmentFileName& name : cleaned) min_cleaned_offset = std::min(min_cleaned_offset, name.base_offset);
+  std::vector<SegmentFileName> complete_swaps;
   for (const SegmentFileName& name : swaps) {
-    if (name.base_offset < unfinished)
-      finished.push_back(name);
+    if (name.base_offset < min_cleaned_offset)
+      complete_swaps.push_back(name);
     else
       MOLDAU_CO_CHECK(co_await files.remove(path(name)));
   }
   for (const SegmentFileName& name : cleaned) MOLDAU_CO_CHECK(co_await files.remove(path(name)));
-  if (!finished.empty()) MOLDAU_CO_CHECK(co_await finish_swaps(finished));
+  if (!complete_swaps.empty()) MOLDAU_CO_CHECK(co_await finish_swaps(complete_swaps));
   std::ranges::sort(files_, {}, &SegmentFileName::base_offset);
   co_return log_result<>{};
 }
@@ -80,7 +80,7 @@ task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& s
         next = scanner.header().next_offset();
     }
     // Without the output's end offset, we cannot tell which segments it replaces.
-    if (const NewerBatch* newer = step == ScanStep::damaged ? scanner.newer_batch(next) : nullptr)
+    if (const NewerBatch* newer = step == ScanStep::corrupt ? scanner.newer_batch(next) : nullptr)
       co_return fail(newer_format_error(path(name), *newer));
     last = std::max(last, next);
   }

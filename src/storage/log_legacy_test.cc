@@ -11,14 +11,14 @@ constexpr const char* segment_file = "00000000000000000000.log";
 
 // Magic 0: offsets 0 and 1, then 2 to 4 compressed. Magic 1: offset 5, then 6 to 9 compressed. Magic 2: offsets 10 and
 // 11.
-struct OldSegment {
+struct LegacySegment {
   Bytes bytes;
   size_t wrapper_v0_at = 0;
   size_t v1_at = 0;
   size_t wrapper_v1_at = 0;
   size_t v2_at = 0;
 
-  OldSegment() {
+  LegacySegment() {
     add(bytes, encode({.magic = 0, .offset = 0}));
     add(bytes, encode({.magic = 0, .offset = 1}));
     wrapper_v0_at = bytes.size();
@@ -39,20 +39,20 @@ struct OldSegment {
 
 class LegacyLog : public testing::Test {
  protected:
-  LegacyLog() { put_file(world_, segment_file, old_.bytes); }
+  LegacyLog() { put_file(world_, segment_file, legacy_.bytes); }
   void open_and_check() {
     world_.open();
-    EXPECT_TRUE(world_.report.damage.empty());
-    EXPECT_EQ(world_.report.bytes_cut, 0U);
+    EXPECT_TRUE(world_.report.corruption.empty());
+    EXPECT_EQ(world_.report.bytes_truncated, 0U);
     EXPECT_EQ(world_.log->log_end_offset(), Offset(12));
   }
-  std::optional<FoundOffset> find(int64_t timestamp_ms) {
+  std::optional<OffsetLookupResult> find(int64_t timestamp_ms) {
     const auto found = now(world_.log->offset_for_timestamp(timestamp_ms));
     MOLDAU_ASSERT_MSG(found.has_value(), found ? "" : found.error().message.c_str());
     return *found;
   }
 
-  OldSegment old_;
+  LegacySegment legacy_;
   LogWorld world_;
 };
 
@@ -82,46 +82,46 @@ TEST_F(LegacyLog, opens_after_clean_shutdown_with_or_without_indexes) {
 TEST_F(LegacyLog, read_starts_at_message_containing_offset) {
   open_and_check();
   for (const auto& [offset, at] : {std::pair{int64_t{0}, size_t{0}},
-                                   {3, old_.wrapper_v0_at},
-                                   {4, old_.wrapper_v0_at},
-                                   {5, old_.v1_at},
-                                   {6, old_.wrapper_v1_at},
-                                   {9, old_.wrapper_v1_at},
-                                   {10, old_.v2_at}}) {
+                                   {3, legacy_.wrapper_v0_at},
+                                   {4, legacy_.wrapper_v0_at},
+                                   {5, legacy_.v1_at},
+                                   {6, legacy_.wrapper_v1_at},
+                                   {9, legacy_.wrapper_v1_at},
+                                   {10, legacy_.v2_at}}) {
     const auto read = now(world_.log->read(Offset(offset), 1 << 20, true, ReadIsolation::log_end));
     ASSERT_TRUE(read) << read.error().message;
     EXPECT_EQ(read->position, at) << offset;
-    EXPECT_TRUE(equal(bytes_of(*read), ByteView(old_.bytes).subspan(at))) << offset;
+    EXPECT_TRUE(equal(bytes_of(*read), ByteView(legacy_.bytes).subspan(at))) << offset;
   }
 }
 
 TEST_F(LegacyLog, timestamp_lookup_uses_inner_records) {
   open_and_check();
-  EXPECT_EQ(find(0), (FoundOffset{1000, Offset(5), no_leader_epoch})) << "magic 0 has no timestamps";
-  EXPECT_EQ(find(1011), (FoundOffset{1020, Offset(7), no_leader_epoch}));
-  EXPECT_EQ(find(1031), (FoundOffset{1040, Offset(10), LeaderEpoch(3)}));
+  EXPECT_EQ(find(0), (OffsetLookupResult{1000, Offset(5), no_leader_epoch})) << "magic 0 has no timestamps";
+  EXPECT_EQ(find(1011), (OffsetLookupResult{1020, Offset(7), no_leader_epoch}));
+  EXPECT_EQ(find(1031), (OffsetLookupResult{1040, Offset(10), LeaderEpoch(3)}));
   EXPECT_EQ(find(1041), std::nullopt);
   EXPECT_EQ(find(max_timestamp)->offset, Offset(10));
 }
 
 TEST_F(LegacyLog, truncates_torn_message_but_keeps_flushed_corrupt_message) {
-  Bytes torn = old_.bytes;
-  torn.resize(old_.v2_at - 1);
+  Bytes torn = legacy_.bytes;
+  torn.resize(legacy_.v2_at - 1);
   put_file(world_, segment_file, torn);
   world_.open();
   EXPECT_EQ(world_.log->log_end_offset(), Offset(6));
-  EXPECT_EQ(world_.log->size_bytes(), old_.wrapper_v1_at);
+  EXPECT_EQ(world_.log->size_bytes(), legacy_.wrapper_v1_at);
   world_.crash();
 
-  Bytes damaged = old_.bytes;
-  damaged[old_.v1_at + 30] ^= std::byte{1};
-  put_file(world_, segment_file, damaged);
+  Bytes corrupt = legacy_.bytes;
+  corrupt[legacy_.v1_at + 30] ^= std::byte{1};
+  put_file(world_, segment_file, corrupt);
   world_.reopen(false, Offset(8));
-  EXPECT_EQ(world_.report.damage.size(), 1U);
+  EXPECT_EQ(world_.report.corruption.size(), 1U);
   EXPECT_EQ(world_.log->log_end_offset(), Offset(12));
   world_.crash();
 
-  put_file(world_, segment_file, damaged);
+  put_file(world_, segment_file, corrupt);
   world_.reopen(false, Offset(3));
   EXPECT_EQ(world_.log->log_end_offset(), Offset(5));
 }
@@ -130,13 +130,13 @@ TEST_F(LegacyLog, truncates_at_message_containing_offset) {
   open_and_check();
   ASSERT_TRUE(now(world_.log->truncate_to(Offset(8))));
   EXPECT_EQ(world_.log->log_end_offset(), Offset(8));
-  EXPECT_EQ(world_.log->size_bytes(), old_.wrapper_v1_at);
+  EXPECT_EQ(world_.log->size_bytes(), legacy_.wrapper_v1_at);
   EXPECT_EQ(find(1000)->offset, Offset(5));
   EXPECT_EQ(find(1001), std::nullopt);
 }
 
 TEST(LegacyFollower, replicates_legacy_messages_from_leader) {
-  const OldSegment old;
+  const LegacySegment old;
   LogWorld world;
   world.open();
   const auto info = now(world.log->append_as_follower(old.bytes, LeaderEpoch(3)));
@@ -144,9 +144,9 @@ TEST(LegacyFollower, replicates_legacy_messages_from_leader) {
   EXPECT_EQ(info->last_offset, Offset(11));
   EXPECT_EQ(world.log->log_end_offset(), Offset(12));
   EXPECT_TRUE(equal(world.environment.disk.bytes_of(world.path(segment_file)), old.bytes));
-  Bytes wrong = encode({.magic = 1, .offset = 12});
-  wrong.back() ^= std::byte{1};
-  EXPECT_EQ(now(world.log->append_as_follower(wrong, LeaderEpoch(3))).error().code,
+  Bytes corrupt = encode({.magic = 1, .offset = 12});
+  corrupt.back() ^= std::byte{1};
+  EXPECT_EQ(now(world.log->append_as_follower(corrupt, LeaderEpoch(3))).error().code,
             protocol::ErrorCode::corrupt_message);
 }
 

@@ -12,10 +12,10 @@ using protocol::ErrorCode;
 using runtime::FilePtr;
 using runtime::task;
 
-void LogLoader::damaged(std::string what, LogDamage damage) {
+void LogLoader::report_corruption(std::string message, LogCorruption corruption) {
   is_manifest_stale_ = true;
-  log_.note_damage(damage, what);
-  report_.damage.push_back(std::move(what));
+  log_.record_corruption(corruption, message);
+  report_.corruption.push_back(std::move(message));
 }
 
 bool LogLoader::has_file(Offset base_offset, FileKind kind) const {
@@ -23,62 +23,63 @@ bool LogLoader::has_file(Offset base_offset, FileKind kind) const {
 }
 
 task<log_result<Offset>> LogLoader::load() {
-  MOLDAU_CO_CHECK(co_await clear_leftovers());
-  MOLDAU_CO_CHECK(co_await read_small_files());
+  MOLDAU_CO_CHECK(co_await remove_temp_files());
+  MOLDAU_CO_CHECK(co_await read_metadata_files());
   LogOptions& options = log_.options;
-  options.was_only_killed = options.was_only_killed && !options.had_clean_shutdown && !options.had_failed_flush;
+  options.crashed_without_reboot =
+      options.crashed_without_reboot && !options.had_clean_shutdown && !options.had_failed_flush;
   MOLDAU_CO_CHECK(co_await read_manifest());
-  MOLDAU_CO_CHECK(co_await read_end());
+  MOLDAU_CO_CHECK(co_await read_end_file());
   MOLDAU_CO_CHECK(co_await open_segments());
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
   if (!options.had_clean_shutdown && !log_.segments.empty())
-    MOLDAU_CO_CHECK(co_await (options.was_only_killed ? recover_killed() : recover_unflushed()));
+    MOLDAU_CO_CHECK(co_await (options.crashed_without_reboot ? recover_after_process_crash() : recover_unflushed()));
   MOLDAU_CO_CHECK(co_await check_gaps());
-  MOLDAU_CO_TRY(const Offset end, co_await find_end());
+  MOLDAU_CO_TRY(const Offset end, co_await find_log_end_offset());
   set_offsets(end);
   if (log_.epochs.truncate_from_end(end)) log_.epochs_changed = true;
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
   if (options.seal) check_end(end);
-  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end(held_));  // the seal records the loss
+  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end_file(held_));  // the seal records the loss
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
-  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await renew_manifest());
+  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await refresh_manifest());
   report_.segments = static_cast<uint32_t>(log_.segments.size());
   co_return end;
 }
 
 // Returns the log end offset. A log that ends below its log start offset is truncated fully and restarted there.
 // Creates the first segment if there is none.
-task<log_result<Offset>> LogLoader::find_end() {
-  const Offset wanted_start = log_.options.log_start_offset;
-  Offset end = wanted_start;
+task<log_result<Offset>> LogLoader::find_log_end_offset() {
+  const Offset log_start = log_.options.log_start_offset;
+  Offset end = log_start;
   if (!log_.segments.empty()) {
     end = found_end_;
     if (end == no_offset || !log_.options.had_clean_shutdown) {
       MOLDAU_CO_TRY(end, co_await log_.active().read_next_offset());
     }
-    if (end < wanted_start) {
+    if (end < log_start) {
       // DeleteRecords can move the log start offset past the flushed data, which is harmless. Losing flushed records
       // above the log start offset is corruption.
-      std::string what = fmt::format(
-          "log end offset {} is below log start offset {}; truncating fully and starting there", end, wanted_start);
-      if (log_.options.recovery_point > wanted_start)
-        damaged(what + ": segments are missing", {.is_incomplete = true});
+      std::string message = fmt::format(
+          "log end offset {} is below log start offset {}; truncating fully and starting there", end, log_start);
+      if (log_.options.recovery_point > log_start)
+        report_corruption(message + ": segments are missing", {.is_incomplete = true});
       else
-        log_warning("{}: {}", log_.directory(), what);
+        log_warning("{}: {}", log_.directory(), message);
       MOLDAU_CO_CHECK(co_await drop(all_segments(log_.segments)));
       log_.epochs.clear();
       log_.epochs_changed = true;
-      end = wanted_start;
+      end = log_start;
     }
   }
   if (log_.segments.empty()) {
-    SegmentPtr first = log_.make_segment(wanted_start);
+    SegmentPtr first = log_.make_segment(log_start);
     MOLDAU_CO_CHECK(co_await first->create());
-    log_.segments.emplace(wanted_start, std::move(first));
-    log_.producers.clear(wanted_start);
+    log_.segments.emplace(log_start, std::move(first));
+    log_.producers.clear(log_start);
   }
   log_.active().expect_indexes();
   if (log_.active().size_bytes() == 0) log_.active().layout() = SegmentLayout::of_empty(end);
@@ -106,8 +107,9 @@ task<log_result<>> LogLoader::rebuild_producers(Offset end) {
   // Only Apache Kafka can shut down cleanly without leaving a producer snapshot.
   auto rebuilt = co_await log_.producers.rebuild(held_, end, log_.options.had_clean_shutdown && !log_.options.seal);
   if (rebuilt || rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
-  damaged(fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message),
-          {.from = log_.producers.end_offset()});
+  report_corruption(
+      fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message),
+      {.from = log_.producers.end_offset()});
   log_.producers.set_end_offset(end);
   co_return log_result<>{};
 }
@@ -120,19 +122,19 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
     if (!log_.segments.contains(snapshot)) strays.push_back(snapshot);
   if (!strays.empty() && strays.back() >= log_.active().base_offset()) strays.pop_back();
   for (const Offset stray : strays) MOLDAU_CO_CHECK(co_await log_.producers.remove_snapshot(held_, stray));
-  if (!log_.options.was_only_killed || log_.producers.end_offset() != end)
+  if (!log_.options.crashed_without_reboot || log_.producers.end_offset() != end)
     MOLDAU_CO_CHECK(co_await rebuild_producers(end));
-  else if (log_.producers.is_far_from_snapshot())
-    co_await log_.producers.write_passing_snapshot(held_);
+  else if (log_.producers.is_snapshot_due())
+    co_await log_.producers.write_interim_snapshot(held_);
   // Producers may retry recovered batches whose responses were lost in the crash, so they must not expire yet.
   const int64_t now_ms = log_.options.expiry_now_ms();
   if (!log_.options.had_clean_shutdown)
-    log_.producers.seen_since(std::min(log_.options.recovery_point, log_.active().base_offset()), now_ms);
+    log_.producers.mark_seen_since(std::min(log_.options.recovery_point, log_.active().base_offset()), now_ms);
   log_.producers.expire(now_ms);
   co_return log_result<>{};
 }
 
-task<log_result<>> LogLoader::read_small_files() {
+task<log_result<>> LogLoader::read_metadata_files() {
   const auto has = [this](std::string_view name) {
     return std::ranges::find(other_files_, name) != other_files_.end();
   };
@@ -144,8 +146,8 @@ task<log_result<>> LogLoader::read_small_files() {
     if (epochs)
       log_.epochs = std::move(*epochs);
     else
-      damaged(fmt::format("{} cannot be read ({}); rebuilding leader epochs from the record batches", epochs_path,
-                          epochs.error()));
+      report_corruption(fmt::format("{} cannot be read ({}); rebuilding leader epochs from the record batches",
+                                    epochs_path, epochs.error()));
   } else {
     MOLDAU_CO_TRY(const FilePtr file, co_await log_.open_file(epochs_path, runtime::OpenMode::create));
   }
@@ -177,7 +179,7 @@ task<log_result<>> LogLoader::open_segments() {
   std::vector<SegmentPtr> without_index;
   for (const SegmentFileName& name : files_) {
     if (name.kind == FileKind::producer_snapshot) {
-      log_.producers.found_snapshot(name.base_offset);
+      log_.producers.register_snapshot(name.base_offset);
     } else if (name.kind == FileKind::log) {
       SegmentPtr segment = log_.make_segment(name.base_offset, has_file(name.base_offset, FileKind::transaction_index));
       MOLDAU_CO_CHECK(co_await segment->open_existing());
@@ -192,31 +194,31 @@ task<log_result<>> LogLoader::open_segments() {
   for (const SegmentPtr& segment : without_index) {
     const bool is_last = segment == log_.segments.rbegin()->second;
     const bool will_be_recovered = !log_.options.had_clean_shutdown &&
-                                   (is_last || (!log_.options.was_only_killed &&
+                                   (is_last || (!log_.options.crashed_without_reboot &&
                                                 higher_segment(log_.segments, segment->base_offset())->base_offset() >
                                                     log_.options.recovery_point));
     // A segment rolled just before shutdown has no index yet.
     if (will_be_recovered || segment->size_bytes() == 0) continue;
     log_error("{} has no offset index; rebuilding it", segment->path(FileKind::log));
-    MOLDAU_CO_TRY(const bool is_whole, co_await segment->rebuild_indexes(log_.config()));
-    if (!is_whole) MOLDAU_CO_CHECK(co_await split(segment));
+    MOLDAU_CO_TRY(const bool is_complete, co_await segment->rebuild_indexes(log_.config()));
+    if (!is_complete) MOLDAU_CO_CHECK(co_await split(segment));
   }
-  co_return co_await split_overflown();
+  co_return co_await split_overflowed_segments();
 }
 
 // Segments are not scanned after a clean shutdown, so check those whose successor's base offset is too far away for a
 // relative index offset. They may have an offset overflow, which would make compaction fail.
-task<log_result<>> LogLoader::split_overflown() {
-  std::vector<SegmentPtr> wide;
+task<log_result<>> LogLoader::split_overflowed_segments() {
+  std::vector<SegmentPtr> candidates;
   for (auto at = log_.segments.begin(); log_.options.had_clean_shutdown && at != log_.segments.end(); ++at) {
     const auto next = std::next(at);
-    if (next != log_.segments.end() && at->second->is_overflown_by(next->first - 1)) wide.push_back(at->second);
+    if (next != log_.segments.end() && at->second->overflows_index(next->first - 1)) candidates.push_back(at->second);
   }
-  for (const SegmentPtr& segment : wide) {
+  for (const SegmentPtr& segment : candidates) {
     MOLDAU_CO_TRY(const std::vector<Piece> pieces, co_await pieces_of(segment));
-    const bool is_overflown =
+    const bool has_overflow =
         pieces.size() > 1 || (!pieces.empty() && pieces.front().base_offset != segment->base_offset());
-    if (is_overflown) MOLDAU_CO_CHECK(co_await split(segment));
+    if (has_overflow) MOLDAU_CO_CHECK(co_await split(segment));
   }
   co_return log_result<>{};
 }

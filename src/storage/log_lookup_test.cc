@@ -19,7 +19,7 @@ struct SparseIndexWorld : LogWorld {
     for (int i = 0; i < 20; ++i) ASSERT_TRUE(append(*this, batch_of(1, from_ms + i)));
     log->update_high_watermark(log->log_end_offset());
   }
-  Offset first_at(int64_t timestamp_ms) {
+  Offset offset_for_time(int64_t timestamp_ms) {
     const auto found = now(log->offset_for_timestamp(timestamp_ms));
     return found && *found ? (*found)->offset : no_offset;
   }
@@ -38,8 +38,8 @@ TEST(LogLookup, read_starts_at_batch_containing_offset) {
 TEST(LogLookup, timestamp_lookup_returns_first_record_at_or_after_timestamp) {
   SparseIndexWorld world;
   world.fill(world.start_ms);
-  for (int i = 0; i < 20; ++i) EXPECT_EQ(world.first_at(world.start_ms + i), Offset(i));
-  EXPECT_EQ(world.first_at(world.start_ms + 20), no_offset);
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(world.offset_for_time(world.start_ms + i), Offset(i));
+  EXPECT_EQ(world.offset_for_time(world.start_ms + 20), no_offset);
 }
 
 // A stale time index entry would claim that no record before its offset has a later timestamp.
@@ -52,7 +52,7 @@ TEST(LogLookup, truncation_removes_time_index_entries) {
   ASSERT_TRUE(now(world.log->flush()));
   const Bytes& index = world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::time_index));
   EXPECT_GE(load_be<int64_t>(index.data()), world.start_ms + 100);
-  EXPECT_EQ(world.first_at(world.start_ms + 50), Offset(2));
+  EXPECT_EQ(world.offset_for_time(world.start_ms + 50), Offset(2));
 }
 
 }  // namespace

@@ -12,24 +12,24 @@ using protocol::ErrorCode;
 using runtime::FilePtr;
 using runtime::task;
 
-bool Log::is_gone(const SegmentPtr& segment) const {
+bool Log::is_removed(const SegmentPtr& segment) const {
   if (MOLDAU_MUTANT("removed-segment-taken-for-damage")) return false;
-  return segment->is_deleted() || !holds(state_.segments, segment);
+  return segment->is_deleted() || !contains_segment(state_.segments, segment);
 }
 
-task<log_result<Log::Place>> Log::resolve(Place place) {
-  if (place.segment_base != no_offset) co_return place;
-  if (place.offset == end_.offset) co_return end_;
-  for (SegmentPtr segment = floor_segment(state_.segments, place.offset); segment != nullptr;
+task<log_result<Log::OffsetMetadata>> Log::resolve(OffsetMetadata metadata) {
+  if (metadata.segment_base != no_offset) co_return metadata;
+  if (metadata.offset == end_.offset) co_return end_;
+  for (SegmentPtr segment = floor_segment(state_.segments, metadata.offset); segment != nullptr;
        segment = higher_segment(state_.segments, segment->base_offset())) {
-    auto found = co_await find_for_reader(segment, place.offset);
-    const DamagedRange* damage = found ? nullptr : segment->trust().damage_at_offset(place.offset);
-    if (!found && damage == nullptr && is_gone(segment)) continue;
-    if (!found && damage == nullptr) co_return fail(std::move(found.error()));
+    auto found = co_await find_for_reader(segment, metadata.offset);
+    const CorruptRange* corrupt_range = found ? nullptr : segment->trust().corrupt_range_at(metadata.offset);
+    if (!found && corrupt_range == nullptr && is_removed(segment)) continue;
+    if (!found && corrupt_range == nullptr) co_return fail(std::move(found.error()));
     if (found && !*found) continue;
-    place.segment_base = segment->base_offset();
-    place.position = damage != nullptr ? damage->begin : (*found)->position;
-    co_return place;
+    metadata.segment_base = segment->base_offset();
+    metadata.position = corrupt_range != nullptr ? corrupt_range->begin : (*found)->position;
+    co_return metadata;
   }
   co_return end_;
 }
@@ -60,7 +60,7 @@ std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation
   if (is_offline() || from < state_.log_start || from > end_.offset) return std::nullopt;
   const Offset limit = reader_limit(isolation).offset;
   if (from >= limit) return Bytes();
-  if (tail_ == TailCache::Handle::none || has_damage_) return std::nullopt;
+  if (tail_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
   // The tail is in the active segment, and so are the markers of its transactions. The cache cannot list aborted
   // transactions, so use the file if there may be any.
   if (isolation == ReadIsolation::committed && active().transactions().may_have_entries() &&
@@ -71,11 +71,11 @@ std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation
 }
 
 // Returns the upper bound for reads at this isolation level. Its file position may be unresolved.
-Log::Place& Log::reader_limit(ReadIsolation isolation) {
+Log::OffsetMetadata& Log::reader_limit(ReadIsolation isolation) {
   if (isolation == ReadIsolation::log_end) return end_;
-  const bool is_held_back =
+  const bool is_limited_by_lso =
       isolation == ReadIsolation::committed && first_unstable_ && *first_unstable_ < high_watermark_.offset;
-  return is_held_back ? unstable_place_ : high_watermark_;
+  return is_limited_by_lso ? first_unstable_metadata_ : high_watermark_;
 }
 
 // Returns null if a segment changed concurrently and the read must be retried.
@@ -85,14 +85,14 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
   info.high_watermark = high_watermark_.offset;
   info.last_stable_offset = last_stable_offset();
   info.log_end_offset = end_.offset;
-  Place& known_limit = reader_limit(request.isolation);
-  Place limit = known_limit;
+  OffsetMetadata& cached_limit = reader_limit(request.isolation);
+  OffsetMetadata limit = cached_limit;
   if (request.from >= limit.offset || (request.max_bytes == 0 && !request.min_one_batch)) co_return info;
   if (limit.segment_base == no_offset) {
     auto resolved = co_await resolve(limit);
-    if (!resolved) co_return fail(noted(std::move(resolved.error())));
+    if (!resolved) co_return fail(handle_error(std::move(resolved.error())));
     limit = *resolved;
-    if (known_limit.offset == limit.offset) known_limit = limit;
+    if (cached_limit.offset == limit.offset) cached_limit = limit;
   }
   for (SegmentPtr segment = floor_segment(state_.segments, request.from);
        segment != nullptr && segment->base_offset() <= limit.segment_base;
@@ -114,42 +114,42 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
 // Retention and truncation rename files without waiting for readers. The resulting read errors are not disk failures.
 log_result<std::optional<ReadInfo>> Log::read_failed(const SegmentPtr& segment, const ReadRequest& request,
                                                      const ReadInfo& info, Error error) const {
-  if (!is_gone(segment)) return fail(noted(std::move(error)));
+  if (!is_removed(segment)) return fail(handle_error(std::move(error)));
   if (request.from < state_.log_start)
     return fail(Error(ErrorCode::offset_out_of_range,
                       fmt::format("offset {} of {}-{} was deleted during the read; the log start offset is {}",
                                   request.from, topic(), partition(), state_.log_start)));
-  ReadInfo nothing = info;  // the segment was replaced; the next read finds the new one
-  nothing.file = nullptr;
-  nothing.size_bytes = 0;
-  return nothing;
+  ReadInfo empty_read = info;  // the segment was replaced; the next read finds the new one
+  empty_read.file = nullptr;
+  empty_read.size_bytes = 0;
+  return empty_read;
 }
 
 // Fills `info` with the range that starts at `batch` and ends no later than `end`. Returns false if the segment
 // changed.
-task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchPlace batch, uint32_t end, const ReadRequest& request,
+task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchLocation batch, uint32_t end, const ReadRequest& request,
                                       ReadInfo& info) {
-  const uint32_t wanted = request.min_one_batch ? std::max(request.max_bytes, batch.size_bytes) : request.max_bytes;
+  const uint32_t read_size = request.min_one_batch ? std::max(request.max_bytes, batch.size_bytes) : request.max_bytes;
   const uint32_t position = batch.position;
-  info.is_first_batch_incomplete = wanted < batch.size_bytes;
+  info.is_first_batch_incomplete = read_size < batch.size_bytes;
   info.position = position;
   info.first_batch_offset = batch.base_offset;
-  info.size_bytes = position < end ? std::min(end - position, wanted) : 0;
+  info.size_bytes = position < end ? std::min(end - position, read_size) : 0;
   if (info.size_bytes == 0) co_return true;
   SegmentTrust& trust = segment->trust();
   bool is_checked = trust.is_verified(position, position + info.size_bytes);
   if (MOLDAU_MUTANT("served-without-check")) is_checked = true;
   if (!is_checked) {
-    MOLDAU_CO_CHECK(co_await make_known(segment, position, position + info.size_bytes));
+    MOLDAU_CO_CHECK(co_await ensure_verified(segment, position, position + info.size_bytes));
     if (!trust.is_verified(position, position + batch.size_bytes)) co_return false;
-    info.size_bytes = std::min(info.size_bytes, trust.sound_end(position, segment->size_bytes()) - position);
+    info.size_bytes = std::min(info.size_bytes, trust.intact_end(position, segment->size_bytes()) - position);
   }
   MOLDAU_CO_TRY(info.file, co_await segment->log_file());
   if (request.isolation != ReadIsolation::committed) co_return true;
   MOLDAU_CO_CHECK(co_await collect_aborted(request.from, segment, info));
   // A transaction index that was just renamed looks nonexistent, which would expose aborted records. Retry in that
   // case.
-  co_return !is_gone(segment) || MOLDAU_MUTANT("retention-shows-aborted-records");
+  co_return !is_removed(segment) || MOLDAU_MUTANT("retention-shows-aborted-records");
 }
 
 task<log_result<>> Log::collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info) {

@@ -11,17 +11,17 @@ Bytes batch_with(int32_t sequence, int16_t epoch = 0) {
                   {.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(epoch), .base_sequence = sequence});
 }
 
-void expect_five_repeats_known(LogWorld& world, bool was_only_killed, Offset recovery_point) {
+void expect_five_duplicates(LogWorld& world, bool crashed_without_reboot, Offset recovery_point) {
   world.crash();
   LogOptions options = world.options();
-  options.was_only_killed = was_only_killed;
+  options.crashed_without_reboot = crashed_without_reboot;
   options.recovery_point = recovery_point;
   world.open(std::move(options));
   for (int32_t i = 5; i < 10; ++i) {
-    const auto repeat = append(world, batch_with(2 * i));
-    ASSERT_TRUE(repeat) << "batch " << i << ": " << repeat.error().message;
-    EXPECT_TRUE(repeat->is_duplicate) << "batch " << i;
-    EXPECT_EQ(repeat->first_offset, Offset(2 * i));
+    const auto retry = append(world, batch_with(2 * i));
+    ASSERT_TRUE(retry) << "batch " << i << ": " << retry.error().message;
+    EXPECT_TRUE(retry->is_duplicate) << "batch " << i;
+    EXPECT_EQ(retry->first_offset, Offset(2 * i));
   }
   const auto next = append(world, batch_with(20));
   ASSERT_TRUE(next) << next.error().message;
@@ -29,25 +29,25 @@ void expect_five_repeats_known(LogWorld& world, bool was_only_killed, Offset rec
 }
 
 TEST(LogProducerReload, detects_five_duplicates_before_snapshot_after_crash) {
-  for (const bool was_only_killed : {true, false}) {
+  for (const bool crashed_without_reboot : {true, false}) {
     LogWorld world;
     world.config.index_interval_bytes = 1;
     world.open();
     for (int32_t i = 0; i < 10; ++i) ASSERT_TRUE(append(world, batch_with(2 * i)));
     ASSERT_TRUE(now(world.log->take_producer_snapshot()));
-    expect_five_repeats_known(world, was_only_killed, Offset(0));
+    expect_five_duplicates(world, crashed_without_reboot, Offset(0));
   }
 }
 
 TEST(LogProducerReload, detects_five_duplicates_across_segments_after_crash) {
-  for (const bool was_only_killed : {true, false}) {
+  for (const bool crashed_without_reboot : {true, false}) {
     LogWorld world;
     world.open();
     for (int32_t i = 0; i < 10; ++i) {
       ASSERT_TRUE(append(world, batch_with(2 * i)));
       if (i == 6 || i == 8 || i == 9) ASSERT_TRUE(now(world.log->roll()));
     }
-    expect_five_repeats_known(world, was_only_killed, Offset(20));
+    expect_five_duplicates(world, crashed_without_reboot, Offset(20));
   }
 }
 

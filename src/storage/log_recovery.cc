@@ -18,41 +18,41 @@ task<log_result<>> LogLoader::recover_unflushed() {
   // Splitting a segment changes the set of segments to recover, so start over after each split.
   while (true) {
     report_.segments_recovered = 0;
-    MOLDAU_CO_TRY(const SegmentPtr overflown, co_await recover_until_overflow());
-    if (overflown == nullptr) co_return log_result<>{};
-    MOLDAU_CO_CHECK(co_await split(overflown));
+    MOLDAU_CO_TRY(const SegmentPtr overflowed, co_await recover_until_overflow());
+    if (overflowed == nullptr) co_return log_result<>{};
+    MOLDAU_CO_CHECK(co_await split(overflowed));
   }
 }
 
 task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
   // The segment that ends at the recovery point may have been rolled just before the crash, with its records flushed
   // but not its last index entries. Recover it too.
-  const Offset point = std::max(log_.options.recovery_point - 1, Offset(0));
-  const std::vector<SegmentPtr> unflushed = segments_between(log_.segments, point, Offset(INT64_MAX));
+  const Offset first_unflushed = std::max(log_.options.recovery_point - 1, Offset(0));
+  const std::vector<SegmentPtr> unflushed = segments_between(log_.segments, first_unflushed, Offset(INT64_MAX));
   if (unflushed.empty()) co_return SegmentPtr();
   // Restore the producer state up to the first unflushed segment.
   MOLDAU_CO_CHECK(co_await rebuild_producers(unflushed.front()->base_offset()));
   for (const SegmentPtr& segment : unflushed) {
     ++report_.segments_recovered;
     MOLDAU_CO_CHECK(co_await segment->reset_indexes());
-    MOLDAU_CO_TRY(const Recovered outcome, co_await recover(segment, {segment->base_offset(), 0}));
-    if (outcome == Recovered::overflown) co_return segment;
+    MOLDAU_CO_TRY(const RecoveryOutcome outcome, co_await recover(segment, {segment->base_offset(), 0}));
+    if (outcome == RecoveryOutcome::overflowed) co_return segment;
     MOLDAU_CO_CHECK(co_await log_.producers.write_snapshot(held_, true));
-    if (outcome == Recovered::cut) break;
+    if (outcome == RecoveryOutcome::truncated) break;
   }
   co_return SegmentPtr();
 }
 
-task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Segment::IndexedTo from) {
+task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segment, Segment::ResumePoint from) {
   const Offset flushed_below = std::max(log_.options.recovery_point, written_end_);
-  const Offset producers_known_below = log_.producers.end_offset();
+  const Offset producer_state_end = log_.producers.end_offset();
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size_bytes = segment->size_bytes();
   BatchScanner scanner(file, from.position, size_bytes, ScanDepth::whole_batches);
   Offset next = from.base_offset;
   uint32_t valid_bytes = from.position;
   bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-believes-base-offsets");
-  std::string why = "the file ends inside a batch";
+  std::string reason = "the file ends inside a batch";
   while (true) {
     const ScanStep step = scanner.next();
     if (step == ScanStep::need_bytes) {
@@ -61,8 +61,8 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
       if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
       continue;
     }
-    if (step == ScanStep::damaged) {
-      why = scanner.damage();
+    if (step == ScanStep::corrupt) {
+      reason = scanner.corruption();
       const NewerBatch* newer = scanner.newer_batch(next);
       if (newer != nullptr && segment->can_hold(newer->offset))
         co_return fail(newer_format_error(segment->path(FileKind::log), *newer));
@@ -71,65 +71,66 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
     const protocol::RecordBatchHeader& batch = scanner.header();
     // A compressed magic 0 or 1 message carries only its last offset, which looks like a gap.
     if (is_dense && batch.magic < 2 && batch.codec() != protocol::Codec::none &&
-        protocol::is_crc_right_in_any_magic(scanner.bytes()))
+        protocol::is_crc_valid_any_magic(scanner.bytes()))
       is_dense = segment->layout().is_dense = false;
     const bool is_in_order =
         batch.last_offset_delta >= 0 && (is_dense ? batch.base_offset == next : batch.base_offset >= next);
-    if (is_in_order && segment->is_overflown_by(batch.last_offset())) co_return Recovered::overflown;
+    if (is_in_order && segment->overflows_index(batch.last_offset())) co_return RecoveryOutcome::overflowed;
     if (!is_in_order || !segment->can_hold(batch.last_offset())) {
-      why = fmt::format("batch has offsets {} to {}, expected next offset {}", batch.base_offset, batch.last_offset(),
-                        next);
+      reason = fmt::format("batch has offsets {} to {}, expected next offset {}", batch.base_offset,
+                           batch.last_offset(), next);
       break;
     }
-    if (!protocol::is_crc_right_in_any_magic(scanner.bytes()) && !MOLDAU_MUTANT("crc-unchecked-in-recovery")) {
-      why = fmt::format("CRC mismatch in the batch at offset {}", batch.base_offset);
+    if (!protocol::is_crc_valid_any_magic(scanner.bytes()) && !MOLDAU_MUTANT("crc-unchecked-in-recovery")) {
+      reason = fmt::format("CRC mismatch in the batch at offset {}", batch.base_offset);
       // After a process crash, only the last batch in the file can be torn.
-      const bool may_be_torn = !log_.options.was_only_killed || scanner.next_position() == size_bytes;
+      const bool may_be_torn = !log_.options.crashed_without_reboot || scanner.next_position() == size_bytes;
       if (batch.last_offset() >= flushed_below && may_be_torn) break;
-      damaged(fmt::format("{} in {}; keeping the corrupt batch because it is not a torn write", why,
-                          segment->path(FileKind::log)),
-              {.from = next});
-    } else if (batch.has_producer_id() && batch.base_offset >= producers_known_below) {
-      MOLDAU_CO_CHECK(co_await feed_recovered(segment, batch, scanner.bytes()));
+      report_corruption(fmt::format("{} in {}; keeping the corrupt batch because it is not a torn write", reason,
+                                    segment->path(FileKind::log)),
+                        {.from = next});
+    } else if (batch.has_producer_id() && batch.base_offset >= producer_state_end) {
+      MOLDAU_CO_CHECK(co_await replay_recovered_batch(segment, batch, scanner.bytes()));
     }
-    note_epoch(batch);
+    record_epoch(batch);
     MOLDAU_CO_CHECK(co_await segment->index_recovered(batch, valid_bytes, log_.config()));
     next = batch.next_offset();
-    log_.producers.set_end_offset(std::max(next, producers_known_below));
-    log_.producers.note_replay_cost(batch);
+    log_.producers.set_end_offset(std::max(next, producer_state_end));
+    log_.producers.add_replay_cost(batch);
     valid_bytes = static_cast<uint32_t>(scanner.next_position());
   }
   MOLDAU_CO_CHECK(co_await segment->finish_recovery());
   log_.producers.set_end_offset(std::max(log_.producers.end_offset(), next));
   segment->layout().end_offset = std::max(segment->layout().end_offset, next);
-  if (valid_bytes == size_bytes || MOLDAU_MUTANT("torn-tail-kept")) co_return Recovered::whole;
+  if (valid_bytes == size_bytes || MOLDAU_MUTANT("torn-tail-kept")) co_return RecoveryOutcome::intact;
   MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
 
   if (next < flushed_below) {
-    damaged(fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}), although the log was flushed "
-                        "up to offset {}; they are set aside",
-                        size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, why, flushed_below),
-            {.is_incomplete = true});
+    report_corruption(
+        fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}), although the log was flushed "
+                    "up to offset {}; they are set aside",
+                    size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, reason, flushed_below),
+        {.is_incomplete = true});
     MOLDAU_CO_CHECK(co_await set_aside(segment, valid_bytes));
     MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), true));
   } else {
     log_warning("{}: truncating {} unflushed bytes at offset {}: {}", segment->path(FileKind::log),
-                size_bytes - valid_bytes, next, why);
+                size_bytes - valid_bytes, next, reason);
     // Drop later segments first. Otherwise a power loss could leave them after a truncated segment that looks intact.
     MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), false));
   }
-  report_.bytes_cut += size_bytes - valid_bytes;
+  report_.bytes_truncated += size_bytes - valid_bytes;
   MOLDAU_CO_CHECK(co_await segment->truncate_file(valid_bytes));
   // Without a sync, the torn tail could reappear after the next power loss, and recovery would then drop all segments
   // rolled since.
   if (!MOLDAU_MUTANT("torn-tail-cut-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
-  co_return Recovered::cut;
+  co_return RecoveryOutcome::truncated;
 }
 
-task<log_result<>> LogLoader::feed_recovered(SegmentPtr segment, const protocol::RecordBatchHeader& batch,
-                                             ByteView bytes) {
+task<log_result<>> LogLoader::replay_recovered_batch(SegmentPtr segment, const protocol::RecordBatchHeader& batch,
+                                                     ByteView bytes) {
   ProducerAppend producer = log_.producers.prepare(batch.producer_id, AppendOrigin::replication);
-  MOLDAU_CO_TRY(const auto completed, feed_producer(producer, batch, bytes, -1));
+  MOLDAU_CO_TRY(const auto completed, apply_producer_batch(producer, batch, bytes, -1));
   log_.producers.apply(producer);
   if (!completed) co_return log_result<>{};
   if (completed->is_aborted)
@@ -139,7 +140,7 @@ task<log_result<>> LogLoader::feed_recovered(SegmentPtr segment, const protocol:
   co_return log_result<>{};
 }
 
-void LogLoader::note_epoch(const protocol::RecordBatchHeader& batch) {
+void LogLoader::record_epoch(const protocol::RecordBatchHeader& batch) {
   const auto latest = log_.epochs.latest();
   // Moldau checkpoints each leader epoch before writing its first batch. Prefer the checkpoint, because the batch CRC
   // does not cover the leader epoch field.
@@ -157,8 +158,8 @@ task<log_result<>> LogLoader::set_aside(SegmentPtr segment, uint32_t from_positi
   MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path, runtime::OpenMode::truncate));
   Bytes block(256 * 1024);
   for (uint64_t position = from_position; position < segment->size_bytes(); position += block.size()) {
-    MOLDAU_CO_TRY(const size_t got, co_await from->read_at(position, block));
-    const ByteView parts[] = {ByteView(block).first(got)};
+    MOLDAU_CO_TRY(const size_t bytes_read, co_await from->read_at(position, block));
+    const ByteView parts[] = {ByteView(block).first(bytes_read)};
     MOLDAU_CO_CHECK(co_await to->write_at(position - from_position, parts));
   }
   MOLDAU_CO_CHECK(co_await to->sync());
@@ -171,14 +172,14 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
   for (auto at = log_.segments.upper_bound(base_offset); at != log_.segments.end(); ++at) dropped.push_back(at->second);
   for (const SegmentPtr& segment : dropped) {
     if (keep_copies && segment->size_bytes() > 0) {
-      damaged(fmt::format("{} follows unreadable records; it is set aside", segment->path(FileKind::log)));
+      report_corruption(fmt::format("{} follows unreadable records; it is set aside", segment->path(FileKind::log)));
       MOLDAU_CO_CHECK(co_await set_aside(segment, 0));
     } else if (segment->size_bytes() > 0) {
       log_warning("{}: deleting {} bytes that follow a torn segment", segment->path(FileKind::log),
                   segment->size_bytes());
     }
-    report_.bytes_cut += segment->size_bytes();
-    ++report_.segments_cut;
+    report_.bytes_truncated += segment->size_bytes();
+    ++report_.segments_dropped;
   }
   co_return co_await drop(dropped);
 }

@@ -24,7 +24,7 @@ struct ReplicaRecords {
   Offset end;                         // exclusive fetch limit; later records may be uncommitted
 };
 
-struct RepairTerms {
+struct RepairOptions {
   std::function<runtime::task<log_result<ReplicaRecords>>(Offset from)> read;
   std::function<bool()> should_stop;
 };
@@ -37,6 +37,6 @@ struct RepairOutcome {
 
 // Repairs the ranges in Log::quarantined(). A range is missing from the result if the log changed concurrently or the
 // repair was stopped. After an error, the log is either unchanged or partially repaired.
-runtime::task<log_result<RepairOutcome>> repair_log(Log& log, const RepairTerms& terms);
+runtime::task<log_result<RepairOutcome>> repair_log(Log& log, const RepairOptions& options);
 
 }  // namespace moldau::storage

@@ -28,13 +28,13 @@ struct OtherReplica {
   std::map<Offset, Bytes> batches;  // by base offset
   std::vector<AbortedRange> aborted;
   Offset end;
-  size_t batches_at_once = 2;
+  size_t batches_per_fetch = 2;
 
   task<log_result<ReplicaRecords>> read(Offset from) const {
     ReplicaRecords records{.aborted = aborted, .end = end};
     auto at = batches.upper_bound(from);
     if (at != batches.begin() && protocol::read_batch_header(std::prev(at)->second).last_offset() >= from) --at;
-    for (size_t i = 0; i < batches_at_once && at != batches.end() && at->first < end; ++i, ++at)
+    for (size_t i = 0; i < batches_per_fetch && at != batches.end() && at->first < end; ++i, ++at)
       add(records.batches, at->second);
     return runtime::ready(log_result<ReplicaRecords>(std::move(records)));
   }
@@ -57,13 +57,13 @@ std::map<Offset, Bytes> batches_of(Log& log) {
 }
 
 // A log with three segments, and an identical second replica.
-struct DamagedLog {
+struct RepairWorld {
   const QuietLog quiet;
   LogWorld world;
   OtherReplica other;
   std::vector<Offset> bases;
 
-  explicit DamagedLog(uint64_t seed = 1) {
+  explicit RepairWorld(uint64_t seed = 1) {
     std::mt19937_64 random(seed);
     world.config.index_interval_bytes = 300;
     world.open();
@@ -85,19 +85,19 @@ struct DamagedLog {
     return byte >= position + 12 && byte < position + 16;
   }
   // Shuts down, lets `inject` modify the files, restarts, and verifies every segment.
-  template <class Harm>
-  void damage(Harm harm) {
+  template <class Inject>
+  void corrupt(Inject inject) {
     const Offset end = world.log->log_end_offset();
     ASSERT_TRUE(now(world.log->flush()));
     ASSERT_TRUE(now(world.log->close()));
     world.log.reset();
-    harm();
+    inject();
     world.reopen(true, end, Offset(0), end);
-    examine();
+    verify_all();
   }
-  void examine() {
+  void verify_all() {
     for (const SegmentPtr& segment : world.log->segments_between(Offset(0), world.log->log_end_offset()))
-      ASSERT_TRUE(now(world.log->examine(segment, {})));
+      ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
   }
   log_result<RepairOutcome> repair() {
     return now(repair_log(*world.log, {.read = [this](Offset from) { return other.read(from); }, .should_stop = {}}));
@@ -107,38 +107,38 @@ struct DamagedLog {
 TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
   for (uint64_t seed = 0; seed < rounds_for_test(300) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
-    DamagedLog damaged(seed);
-    const Offset base = damaged.bases[seed % 3];
+    RepairWorld fixture(seed);
+    const Offset base = fixture.bases[seed % 3];
     SCOPED_TRACE(fmt::format("seed {}, segment {}", seed, base));
-    damaged.damage([&] {
-      Bytes& bytes = damaged.file(base);
+    fixture.corrupt([&] {
+      Bytes& bytes = fixture.file(base);
       // The end of the last segment is read when the log is opened.
-      const size_t size = base == damaged.bases.back() ? bytes.size() / 2 : bytes.size();
+      const size_t size = base == fixture.bases.back() ? bytes.size() / 2 : bytes.size();
       for (uint64_t i = 0; i < 1 + seed % 3; ++i) {
         const size_t at = random() % size;
-        if (damaged.is_in_leader_epoch(base, at)) continue;  // no checksum covers it
-        if (i == 0 && seed % 5 == 0 && base != damaged.bases.back())
+        if (fixture.is_in_leader_epoch(base, at)) continue;  // no checksum covers it
+        if (i == 0 && seed % 5 == 0 && base != fixture.bases.back())
           bytes.resize(at);
         else if (at < bytes.size())
           bytes[at] ^= std::byte{1} << (random() % 8);
       }
     });
-    const auto outcome = damaged.repair();
+    const auto outcome = fixture.repair();
     ASSERT_TRUE(outcome) << outcome.error().message;
     EXPECT_FALSE(outcome->was_replaced);
-    damaged.examine();
-    EXPECT_TRUE(damaged.world.log->quarantined().empty());
-    const std::map<Offset, Bytes> now_there = batches_of(*damaged.world.log);
-    ASSERT_EQ(now_there.size(), damaged.other.batches.size());
-    for (const auto& [offset, batch] : damaged.other.batches)
-      EXPECT_TRUE(equal(now_there.at(offset), batch)) << offset.value();
+    fixture.verify_all();
+    EXPECT_TRUE(fixture.world.log->quarantined().empty());
+    const std::map<Offset, Bytes> repaired_batches = batches_of(*fixture.world.log);
+    ASSERT_EQ(repaired_batches.size(), fixture.other.batches.size());
+    for (const auto& [offset, batch] : fixture.other.batches)
+      EXPECT_TRUE(equal(repaired_batches.at(offset), batch)) << offset.value();
     // The repair is durable: the log is intact after a restart.
-    const Offset end = damaged.world.log->log_end_offset();
-    damaged.world.crash();
-    damaged.world.reopen(false, end, Offset(0), end);
-    damaged.examine();
-    EXPECT_TRUE(damaged.world.log->quarantined().empty());
-    EXPECT_EQ(batches_of(*damaged.world.log).size(), damaged.other.batches.size());
+    const Offset end = fixture.world.log->log_end_offset();
+    fixture.world.crash();
+    fixture.world.reopen(false, end, Offset(0), end);
+    fixture.verify_all();
+    EXPECT_TRUE(fixture.world.log->quarantined().empty());
+    EXPECT_EQ(batches_of(*fixture.world.log).size(), fixture.other.batches.size());
   }
 }
 
@@ -146,7 +146,7 @@ TEST(LogRepair, leaves_log_unchanged_if_source_replica_is_unusable) {
   const auto flip = [](Bytes& bytes, size_t at) { bytes[at] ^= std::byte{1}; };
   struct Case {
     const char* name;
-    std::function<void(OtherReplica&, Offset)> spoil;
+    std::function<void(OtherReplica&, Offset)> inject_fault;
   };
   const Case cases[] = {
       {"not committed yet", [](OtherReplica& other, Offset at) { other.end = at; }},
@@ -158,19 +158,19 @@ TEST(LogRepair, leaves_log_unchanged_if_source_replica_is_unusable) {
          other.batches[at] = batch_of(9, 1'750'000'000'000, {.base_offset = at, .leader_epoch = LeaderEpoch(1)});
        }},
   };
-  for (const Case& one : cases) {
-    SCOPED_TRACE(one.name);
-    DamagedLog damaged;
-    const Offset base = damaged.bases[1];
-    damaged.damage([&] { flip(damaged.file(base), 65); });
-    ASSERT_EQ(damaged.world.log->quarantined().size(), 1U);
-    const Bytes before = damaged.file(base);
-    one.spoil(damaged.other, base);
-    EXPECT_FALSE(damaged.repair());
-    EXPECT_EQ(damaged.world.log->quarantined().size(), 1U);
-    EXPECT_TRUE(equal(damaged.file(base), before));
+  for (const Case& test_case : cases) {
+    SCOPED_TRACE(test_case.name);
+    RepairWorld fixture;
+    const Offset base = fixture.bases[1];
+    fixture.corrupt([&] { flip(fixture.file(base), 65); });
+    ASSERT_EQ(fixture.world.log->quarantined().size(), 1U);
+    const Bytes before = fixture.file(base);
+    test_case.inject_fault(fixture.other, base);
+    EXPECT_FALSE(fixture.repair());
+    EXPECT_EQ(fixture.world.log->quarantined().size(), 1U);
+    EXPECT_TRUE(equal(fixture.file(base), before));
     EXPECT_FALSE(
-        damaged.world.environment.disk.files.contains(file_path("/data/t-0", base, FileKind::log, FileStage::cleaned)));
+        fixture.world.environment.disk.files.contains(file_path("/data/t-0", base, FileKind::log, FileStage::cleaned)));
   }
 }
 
@@ -182,10 +182,10 @@ Bytes keyed(std::string_view key, std::optional<std::string_view> value) {
 
 // This replica still has an old value of `a`, and its tombstone is corrupt. The other replica has dropped both.
 TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
-  for (const bool was_compacted_once : {false, true}) {
+  for (const bool was_formerly_compacted : {false, true}) {
     const QuietLog quiet;
     LogWorld world;
-    world.config.is_compacted = !was_compacted_once;
+    world.config.is_compacted = !was_formerly_compacted;
     world.open();
     for (const Bytes& batch : {keyed("a", "old"), keyed("b", "value"), keyed("a", std::nullopt), keyed("c", "value")})
       ASSERT_TRUE(append(world, batch));
@@ -198,15 +198,15 @@ TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
     const size_t tombstone = written.at(Offset(0)).size() + written.at(Offset(1)).size();
     world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log))[tombstone + 65] ^= std::byte{1};
     const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
-    ASSERT_TRUE(now(world.log->examine(segment, {})));
+    ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
     ASSERT_EQ(world.log->quarantined().size(), 1U);
     const auto outcome =
         now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}}));
     ASSERT_TRUE(outcome) << outcome.error().message;
     EXPECT_TRUE(outcome->was_replaced);
-    std::vector<Offset> left;
-    for (const auto& [offset, batch] : batches_of(*world.log)) left.push_back(offset);
-    EXPECT_EQ(left, (std::vector<Offset>{Offset(1), Offset(3), Offset(4)}));
+    std::vector<Offset> remaining;
+    for (const auto& [offset, batch] : batches_of(*world.log)) remaining.push_back(offset);
+    EXPECT_EQ(remaining, (std::vector<Offset>{Offset(1), Offset(3), Offset(4)}));
   }
 }
 
@@ -231,7 +231,7 @@ TEST(LogRepair, fetches_tombstone_together_with_deleted_value) {
   add(compacted, other.batches.at(Offset(4)));
   world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log)) = compacted;
   world.reopen(true, Offset(6), Offset(0), Offset(6));
-  ASSERT_TRUE(now(world.log->examine(world.log->segments_between(Offset(0), Offset(1)).front(), {})));
+  ASSERT_TRUE(now(world.log->verify_segment(world.log->segments_between(Offset(0), Offset(1)).front(), {})));
   ASSERT_EQ(world.log->quarantined().size(), 1U);
   ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}})));
   EXPECT_EQ(batches_of(*world.log).size(), 6U);
@@ -249,8 +249,8 @@ TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
       {.producer_id = ProducerId(9), .producer_epoch = ProducerEpoch(0), .is_transactional = true, .is_control = true});
   marker.append(1'750'000'000'000, from_hex("00000000"), from_hex("000000000001"));
   Bytes bytes = marker.finish();
-  LeaderAppend end_of_it{.records = bytes, .leader_epoch = LeaderEpoch(0), .origin = AppendOrigin::coordinator};
-  ASSERT_TRUE(now(world.log->append_as_leader(end_of_it)));
+  LeaderAppend marker_append{.records = bytes, .leader_epoch = LeaderEpoch(0), .origin = AppendOrigin::coordinator};
+  ASSERT_TRUE(now(world.log->append_as_leader(marker_append)));
   ASSERT_TRUE(now(world.log->roll()));
   ASSERT_TRUE(append(world, batch_of(1)));
   world.log->update_high_watermark(Offset(4));
@@ -264,7 +264,7 @@ TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
   world.environment.disk.files.erase(file_path("/data/t-0", Offset(0), FileKind::transaction_index));
   world.reopen(true, Offset(4), Offset(0), Offset(4));
   const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
-  ASSERT_TRUE(now(world.log->examine(segment, {})));
+  ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
   ASSERT_EQ(world.log->quarantined().size(), 1U);
   ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}})));
   const auto read = now(world.log->read(Offset(0), 1 << 20, true, ReadIsolation::committed));

@@ -21,7 +21,8 @@ task<log_result<bool>> Log::delete_records_before(Offset offset) {
                          fmt::format("cannot advance the log start offset of {}-{} to {}: the high watermark is {}",
                                      topic(), partition(), offset, high_watermark_.offset)));
   if (offset <= state_.log_start) co_return false;
-  if (auto moved = co_await advance_log_start(held, offset); !moved) co_return fail(noted(std::move(moved.error())));
+  if (auto moved = co_await advance_log_start(held, offset); !moved)
+    co_return fail(handle_error(std::move(moved.error())));
   co_return true;
 }
 
@@ -34,7 +35,7 @@ task<log_result<>> Log::advance_log_start(const Held& held, Offset to) {
   // Do not advance the recovery point. The deleted records must still be flushed: if a power loss leaves an older log
   // start offset in the checkpoint, recovery would find them torn and truncate the log there.
   if (state_.epochs.truncate_from_start(to)) state_.epochs_changed = true;
-  state_.producers.forget_below(held, to);
+  state_.producers.advance_log_start(held, to);
   update_first_unstable();
   if (observer_) observer_();  // readers see the new offset before the files are updated
   co_return co_await state_.write_epochs_if_possible(held);
@@ -46,7 +47,7 @@ task<log_result<>> Log::remove_deleted_files(int64_t now_ms) {
     const std::string path = deleted.front().path;
     deleted.erase(deleted.begin());
     const auto removed = co_await files().remove(path);
-    if (!removed && removed.error().error_number != ENOENT) co_return fail(noted(Error(removed.error())));
+    if (!removed && removed.error().error_number != ENOENT) co_return fail(handle_error(Error(removed.error())));
   }
   co_return log_result<>{};
 }
@@ -59,27 +60,27 @@ task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
   if (count == state_.segments.size()) MOLDAU_CO_CHECK(co_await roll(held, end_.offset));
   MOLDAU_ASSERT(count < state_.segments.size());
   std::vector<SegmentPtr> removed;
-  auto at = state_.segments.begin();
-  for (size_t i = 0; i < count; ++i, ++at) removed.push_back(at->second);
-  const Offset first_kept = at->first;
-  auto kept = co_await state_.producers.keep_producers(held, first_kept);
-  const bool is_full = !kept && kept.error().is_full_disk();
-  if (!kept && !is_full) co_return fail(std::move(kept.error()));
+  auto it = state_.segments.begin();
+  for (size_t i = 0; i < count; ++i, ++it) removed.push_back(it->second);
+  const Offset first_kept = it->first;
+  auto persisted = co_await state_.producers.persist_before_deletion(held, first_kept);
+  const bool is_full = !persisted && persisted.error().is_disk_full();
+  if (!persisted && !is_full) co_return fail(std::move(persisted.error()));
   MOLDAU_CO_CHECK(co_await advance_log_start(held, first_kept));
-  state_.durability.note_removal(first_kept);
-  MOLDAU_CO_CHECK(co_await unlist_segments(state_, held, removed));
+  state_.durability.on_removal(first_kept);
+  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, held, removed));
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
   MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(held, removed));
   if (is_full) {
     MOLDAU_CO_CHECK(co_await remove_deleted_files(INT64_MAX));
-    if (kept = co_await state_.producers.keep_producers(held, first_kept); !kept) {
-      if (!kept.error().may_pass()) co_return fail(std::move(kept.error()));
+    if (persisted = co_await state_.producers.persist_before_deletion(held, first_kept); !persisted) {
+      if (!persisted.error().is_transient()) co_return fail(std::move(persisted.error()));
       log_warning("{}: cannot write a producer snapshot after deleting segments: {}", directory(),
-                  kept.error().message);
+                  persisted.error().message);
     }
     MOLDAU_CO_CHECK(co_await state_.write_epochs_if_possible(held));
   }
-  if (has_damage_) has_damage_ = !quarantined().empty();
+  if (has_corruption_) has_corruption_ = !quarantined().empty();
   co_await state_.write_manifest(held);
   co_return static_cast<int>(count);
 }
@@ -89,13 +90,13 @@ task<log_result<int>> Log::delete_old_segments() {
   const Locked held(*this, co_await mutex_.lock());
   if (is_closed_) co_return 0;
   auto deleted = co_await delete_old_segments(held);
-  if (!deleted) co_return fail(noted(std::move(deleted.error())));
+  if (!deleted) co_return fail(handle_error(std::move(deleted.error())));
   co_return *deleted;
 }
 
 task<log_result<int>> Log::delete_old_segments(const Held& held) {
   MOLDAU_CO_TRY(int deleted, co_await delete_below_log_start(held));
-  if (!config().is_deleted) co_return deleted;
+  if (!config().has_delete_policy) co_return deleted;
   if (config().retention_bytes >= 0) {
     MOLDAU_CO_TRY(const int by_size, co_await delete_by_size(held));
     deleted += by_size;
@@ -109,24 +110,24 @@ task<log_result<int>> Log::delete_old_segments(const Held& held) {
 
 // Segments are deleted oldest first, and only if they are entirely below the high watermark. This keeps the log start
 // offset from passing the high watermark.
-bool Log::may_be_deleted(SegmentMap::const_iterator at) const {
-  const auto next = std::next(at);
+bool Log::may_be_deleted(SegmentMap::const_iterator it) const {
+  const auto next = std::next(it);
   const bool is_active = next == state_.segments.end();
-  if (is_active && end_.offset == at->first) return false;  // an empty active segment cannot be rolled
+  if (is_active && end_.offset == it->first) return false;  // an empty active segment cannot be rolled
   return high_watermark_.offset >= (is_active ? end_.offset : next->first);
 }
 
-bool Log::may_expire(SegmentMap::const_iterator at) const {
-  if (!may_be_deleted(at)) return false;
+bool Log::may_expire(SegmentMap::const_iterator it) const {
+  if (!may_be_deleted(it)) return false;
   if (MOLDAU_MUTANT("retention-deletes-waiting-records")) return true;
-  const auto next = std::next(at);
+  const auto next = std::next(it);
   return !config().is_schedule || (next == state_.segments.end() ? end_.offset : next->first) <= released_before_;
 }
 
 task<log_result<int>> Log::delete_below_log_start(const Held& held) {
   size_t count = 0;
-  for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_be_deleted(at); ++at, ++count) {
-    const auto next = std::next(at);
+  for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_be_deleted(it); ++it, ++count) {
+    const auto next = std::next(it);
     if (next == state_.segments.cend() || next->first > state_.log_start) break;
   }
   if (count > 0) log_info("{}: deleting {} segments below log start offset {}", directory(), count, state_.log_start);
@@ -146,11 +147,11 @@ task<log_result<int>> Log::delete_by_size(const Held& held) {
     }
   }
   size_t count = 0;
-  for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_expire(at); ++at, ++count) {
-    int64_t least_excess = at->second->size_bytes();
-    if (MOLDAU_MUTANT("retention-one-segment-too-many")) least_excess = 1;
-    if (excess < least_excess) break;
-    excess -= at->second->size_bytes();
+  for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
+    int64_t min_excess = it->second->size_bytes();
+    if (MOLDAU_MUTANT("retention-one-segment-too-many")) min_excess = 1;
+    if (excess < min_excess) break;
+    excess -= it->second->size_bytes();
   }
   if (count > 0)
     log_info("{}: deleting {} segments to enforce retention.bytes {}", directory(), count, config().retention_bytes);
@@ -162,8 +163,8 @@ task<log_result<int>> Log::delete_by_age(const Held& held) {
   if (MOLDAU_MUTANT("retention-too-early")) retention_ms /= 2;
   const int64_t now = state_.options.expiry_now_ms();
   size_t count = 0;
-  for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_expire(at); ++at, ++count) {
-    const SegmentPtr segment = at->second;
+  for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
+    const SegmentPtr segment = it->second;
     MOLDAU_CO_TRY(int64_t largest_ms, co_await segment->largest_timestamp_ms());
     if (MOLDAU_MUTANT("retention-by-time-of-file")) {
       MOLDAU_CO_TRY(largest_ms, co_await segment->modified_ms());

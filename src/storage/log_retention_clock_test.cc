@@ -14,13 +14,13 @@ struct RetentionWorld : LogWorld {
 
   RetentionWorld() {
     config.retention_ms = 10 * hour_ms;
-    reopen_by_clock();
+    reopen_with_trusted_clock();
   }
-  void reopen_by_clock() {
+  void reopen_with_trusted_clock() {
     crash();
-    LogOptions made = options();
-    made.clock = &clock;
-    open(std::move(made));
+    LogOptions log_options = options();
+    log_options.clock = &clock;
+    open(std::move(log_options));
   }
   // Adds a segment that contains one batch with this timestamp.
   void add_segment(int64_t timestamp_ms, protocol::BatchOptions batch = {}) {
@@ -70,7 +70,7 @@ TEST(LogRetentionClock, clock_jump_does_not_expire_producers) {
   world.environment.jump_ms(year_ms);
   world.log->expire_producers();
   EXPECT_NE(world.log->producers().find(ProducerId(7)), nullptr);
-  world.reopen_by_clock();
+  world.reopen_with_trusted_clock();
   EXPECT_NE(world.log->producers().find(ProducerId(7)), nullptr) << "not expired by a restart either";
   world.environment.advance_ms(25 * hour_ms);
   world.log->expire_producers();

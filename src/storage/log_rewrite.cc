@@ -15,8 +15,8 @@ static constexpr size_t rewrite_block_bytes = 256 * 1024;
 
 task<log_result<>> LogLoader::rewrite_unflushed(Offset end) {
   if (MOLDAU_MUTANT("failed-flush-page-cache-trusted")) co_return log_result<>{};
-  const Offset point = std::max(log_.durability.recovery_point() - 1, Offset(0));
-  for (const SegmentPtr& segment : segments_between(log_.segments, point, Offset(INT64_MAX))) {
+  const Offset first_unflushed = std::max(log_.durability.recovery_point() - 1, Offset(0));
+  for (const SegmentPtr& segment : segments_between(log_.segments, first_unflushed, Offset(INT64_MAX))) {
     MOLDAU_CO_CHECK(co_await rewrite(segment));
     ++report_.segments_rewritten;
   }
@@ -33,18 +33,18 @@ task<log_result<>> LogLoader::rewrite(SegmentPtr segment) {
     MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(new_path, runtime::OpenMode::truncate));
     Bytes block(rewrite_block_bytes);
     for (uint64_t position = 0; position < segment->size_bytes();) {
-      MOLDAU_CO_TRY(const size_t got, co_await from->read_at(position, block));
-      if (got == 0) co_return fail(Error(runtime::IoError{EIO, "read", path}));
-      const ByteView parts[] = {ByteView(block).first(got)};
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await from->read_at(position, block));
+      if (bytes_read == 0) co_return fail(Error(runtime::IoError{EIO, "read", path}));
+      const ByteView parts[] = {ByteView(block).first(bytes_read)};
       MOLDAU_CO_CHECK(co_await to->write_at(position, parts));
-      position += got;
+      position += bytes_read;
     }
     MOLDAU_CO_CHECK(co_await to->sync());
   }
   segment->close_files();
   MOLDAU_CO_CHECK(co_await log_.files().rename(new_path, path));
   // Recovery rebuilt the indexes, but their on-disk state is unknown too.
-  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await segment->settle(log_.config()));
+  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await segment->prepare_flush(log_.config()));
   for (const FilePtr& file : unsynced) MOLDAU_CO_CHECK(co_await file->sync());
   co_return log_result<>{};
 }

@@ -17,13 +17,13 @@ using runtime::task;
 task<log_result<Offset>> Log::roll() {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   const Locked held(*this, co_await mutex_.lock());
-  if (auto rolled = co_await roll(held, end_.offset); !rolled) co_return fail(noted(std::move(rolled.error())));
+  if (auto rolled = co_await roll(held, end_.offset); !rolled) co_return fail(handle_error(std::move(rolled.error())));
   co_return active().base_offset();
 }
 
-task<log_result<>> Log::roll(const Held& held, Offset at_least) {
-  const Offset base = std::max(at_least, end_.offset);
-  co_await list_aborts(state_, held);
+task<log_result<>> Log::roll(const Held& held, Offset min_base_offset) {
+  const Offset base = std::max(min_base_offset, end_.offset);
+  co_await record_aborts_in_manifest(state_, held);
   if (base == active().base_offset())
     MOLDAU_CO_CHECK(co_await replace_empty_segment(held));
   else
@@ -32,10 +32,10 @@ task<log_result<>> Log::roll(const Held& held, Offset at_least) {
   state_.producers.set_end_offset(base);
   // A failed snapshot is not fatal: after a crash, producer state is rebuilt from the log, which is only slower.
   if (const auto snapshot = co_await state_.producers.write_snapshot(held, false); !snapshot) {
-    state_.options.health->note(snapshot.error());
+    state_.options.health->handle_error(snapshot.error());
     log_warning("{} rolled without a producer snapshot: {}", directory(), snapshot.error().message);
   }
-  follow_end_with_high_watermark();
+  clamp_high_watermark();
   co_await state_.write_manifest(held);
   background_.spawn(flush_in_background(base));
   co_return log_result<>{};
@@ -49,7 +49,7 @@ task<log_result<>> Log::begin_segment(const Held&, Offset base) {
   bool is_flushed = state_.durability.recovery_point() >= base;
   if (MOLDAU_MUTANT("rolled-index-unsynced")) is_flushed = false;
   if (is_flushed) {
-    MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await active().settle(config()));
+    MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await active().prepare_flush(config()));
     MOLDAU_CO_CHECK(co_await sync(unsynced));
   }
   for (const FileKind kind : {FileKind::offset_index, FileKind::time_index, FileKind::transaction_index}) {
@@ -75,7 +75,7 @@ task<log_result<>> Log::replace_empty_segment(const Held&) {
     MOLDAU_CO_CHECK(co_await old->change_stage(FileStage::live));
     co_return created;
   }
-  state_.note_deleted(*old);
+  state_.schedule_file_deletion(*old);
   state_.segments[old->base_offset()] = std::move(fresh);
   co_return log_result<>{};
 }

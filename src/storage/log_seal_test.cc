@@ -60,19 +60,19 @@ struct SealedLog {
     world.crash();
   }
   [[nodiscard]] LogOptions options() {
-    LogOptions made = world.options();
-    made.keeps_manifest = true;
-    made.seal = seal;
-    made.recovery_point = seal.recovery_point;
-    made.high_watermark = seal.high_watermark;
-    made.leader_epoch = LeaderEpoch(4);
-    return made;
+    LogOptions log_options = world.options();
+    log_options.keeps_manifest = true;
+    log_options.seal = seal;
+    log_options.recovery_point = seal.recovery_point;
+    log_options.high_watermark = seal.high_watermark;
+    log_options.leader_epoch = LeaderEpoch(4);
+    return log_options;
   }
   void open(bool is_clean) {
-    LogOptions with = options();
-    with.had_clean_shutdown = is_clean;
-    with.was_only_killed = !is_clean;
-    world.open(std::move(with));
+    LogOptions log_options = options();
+    log_options.had_clean_shutdown = is_clean;
+    log_options.crashed_without_reboot = !is_clean;
+    world.open(std::move(log_options));
   }
 
   [[nodiscard]] ErrorCode error_at(int64_t offset) {
@@ -81,14 +81,14 @@ struct SealedLog {
   }
 
   // Appends a batch at `base_offset` as a follower.
-  void follow(int64_t base_offset) {
+  void append_as_follower(int64_t base_offset) {
     Bytes batch = batch_of(2);
     store_be(batch.data(), base_offset);
     store_be(batch.data() + 12, int32_t{3});
     EXPECT_TRUE(now(log().append_as_follower(batch, LeaderEpoch(3))));
   }
 
-  void begin_a_transaction() {
+  void begin_transaction() {
     EXPECT_TRUE(append(world,
                        batch_of(2, first_ms,
                                 {.producer_id = ProducerId(7),
@@ -97,8 +97,8 @@ struct SealedLog {
                                  .is_transactional = true}),
                        3));
   }
-  void abort_a_transaction() {
-    begin_a_transaction();
+  void abort_transaction() {
+    begin_transaction();
     Bytes marker = protocol::marker_batch({.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0)}, first_ms);
     EXPECT_TRUE(now(log().append_as_leader(
         {.records = marker, .leader_epoch = LeaderEpoch(3), .origin = AppendOrigin::coordinator})));
@@ -112,11 +112,11 @@ struct SealedLog {
 TEST(LogSeal, intact_log_reports_no_corruption_after_clean_or_unclean_shutdown) {
   for (const bool is_clean : {true, false}) {
     SealedLog sealed;
-    sealed.abort_a_transaction();
-    sealed.follow(40);
+    sealed.abort_transaction();
+    sealed.append_as_follower(40);
     is_clean ? sealed.stop() : sealed.kill();
     sealed.open(is_clean);
-    EXPECT_TRUE(sealed.world.report.damage.empty());
+    EXPECT_TRUE(sealed.world.report.corruption.empty());
     EXPECT_EQ(sealed.log().log_end_offset(), Offset(42));
     for (int64_t offset = 0; offset < 42; ++offset) EXPECT_EQ(sealed.error_at(offset), ErrorCode::none) << offset;
   }
@@ -127,12 +127,12 @@ TEST(LogSeal, short_log_is_incomplete_until_caught_up) {
   sealed.stop();
   sealed.file(16).resize(2 * sealed.batch_bytes);
   sealed.open(true);
-  EXPECT_TRUE(sealed.log().damage().is_incomplete);
+  EXPECT_TRUE(sealed.log().corruption().is_incomplete);
   EXPECT_EQ(sealed.log().log_end_offset(), Offset(20));
 
   sealed.stop();
   sealed.open(true);
-  EXPECT_TRUE(sealed.log().damage().is_incomplete) << "a restart does not repair it";
+  EXPECT_TRUE(sealed.log().corruption().is_incomplete) << "a restart does not repair it";
 }
 
 TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
@@ -145,12 +145,12 @@ TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
       else
         sealed.file(base).resize(sealed.batch_bytes);
       sealed.open(false);
-      ASSERT_EQ(sealed.log().damage().from, Offset(base));
+      ASSERT_EQ(sealed.log().corruption().from, Offset(base));
       EXPECT_NE(sealed.error_at(base + 4), ErrorCode::none) << "a reader skips records";
 
-      ASSERT_TRUE(now(sealed.log().truncate_damage(LeaderEpoch(4))));
+      ASSERT_TRUE(now(sealed.log().truncate_corruption(LeaderEpoch(4))));
       EXPECT_LE(sealed.log().log_end_offset(), Offset(base));
-      EXPECT_EQ(sealed.log().damage(), LogDamage{.is_incomplete = true});
+      EXPECT_EQ(sealed.log().corruption(), LogCorruption{.is_incomplete = true});
     }
   }
 }
@@ -164,7 +164,7 @@ TEST(LogSeal, detects_missing_segment_without_manifest_or_seal) {
     options.had_clean_shutdown = true;
     options.seal.reset();
     sealed.world.open(std::move(options));
-    EXPECT_EQ(sealed.log().damage().from, Offset(0)) << base;
+    EXPECT_EQ(sealed.log().corruption().from, Offset(0)) << base;
   }
 }
 
@@ -176,7 +176,7 @@ TEST(LogSeal, log_start_offset_reverted_by_crash_is_not_corruption) {
     sealed.kill();
     sealed.seal = before;
     sealed.open(false);
-    EXPECT_TRUE(sealed.world.report.damage.empty()) << start;
+    EXPECT_TRUE(sealed.world.report.corruption.empty()) << start;
     EXPECT_EQ(sealed.log().leader_epochs().epoch_of(Offset(5)), LeaderEpoch(1));
   }
 }
@@ -225,8 +225,8 @@ TEST(LogSeal, batch_with_corrupt_base_offset_or_leader_epoch_is_not_served) {
 
 TEST(LogSeal, detects_base_offset_shifted_within_gap) {
   SealedLog sealed;
-  sealed.follow(40);
-  sealed.follow(60);
+  sealed.append_as_follower(40);
+  sealed.append_as_follower(60);
   sealed.stop();
   sealed.flip(16, 4, SealedLog::base_offset_byte, 4);
   sealed.open(true);
@@ -259,7 +259,7 @@ TEST(LogSeal, batches_lost_from_closed_segment_leave_no_gap_after_power_loss) {
 
 TEST(LogSeal, follower_truncating_into_gap_resumes_at_start_of_gap) {
   SealedLog sealed;
-  sealed.follow(40);
+  sealed.append_as_follower(40);
   ASSERT_TRUE(now(sealed.log().truncate_to(Offset(30), LeaderEpoch(3))));
   EXPECT_EQ(sealed.log().log_end_offset(), Offset(24));
 }
@@ -274,13 +274,13 @@ TEST(LogSeal, rebuilds_corrupt_leader_epoch_checkpoint) {
     put_file(sealed.world, "leader-epoch-checkpoint", to_bytes(std::string_view(text)));
     sealed.open(true);
     EXPECT_TRUE(std::ranges::equal(sealed.log().leader_epochs().entries(), written)) << text;
-    EXPECT_FALSE(sealed.log().damage().is_any()) << text;
+    EXPECT_FALSE(sealed.log().corruption().is_corrupt()) << text;
   }
 }
 
 TEST(LogSeal, corrupt_transaction_index_never_exposes_aborted_records) {
   SealedLog sealed;
-  sealed.abort_a_transaction();
+  sealed.abort_transaction();
   sealed.file(16, FileKind::transaction_index).at(9) ^= std::byte{1};
   EXPECT_FALSE(sealed.read_committed());
 
@@ -294,7 +294,7 @@ TEST(LogSeal, corrupt_transaction_index_never_exposes_aborted_records) {
 
 TEST(LogSeal, rebuilds_lost_transaction_index_after_snapshot_and_crash) {
   SealedLog sealed;
-  sealed.abort_a_transaction();
+  sealed.abort_transaction();
   ASSERT_TRUE(now(sealed.log().take_producer_snapshot()));
   sealed.kill();
   sealed.file(16, FileKind::transaction_index).clear();
@@ -325,15 +325,15 @@ TEST(LogSeal, verification_expires_after_several_minutes) {
 }
 
 TEST(LogSeal, without_manifest_one_epoch_mismatch_is_corruption_but_many_are_tolerated) {
-  for (const size_t deviating : {1U, 3U}) {
+  for (const size_t mismatches : {1U, 3U}) {
     SealedLog sealed;
     sealed.stop();
-    for (size_t batch = 1; batch <= deviating; ++batch) sealed.flip(8, batch, SealedLog::epoch_byte, 0x10);
+    for (size_t batch = 1; batch <= mismatches; ++batch) sealed.flip(8, batch, SealedLog::epoch_byte, 0x10);
     LogOptions options = sealed.options();
     options.had_clean_shutdown = true;
     options.seal.reset();
     sealed.world.open(std::move(options));
-    EXPECT_EQ(sealed.error_at(10), deviating == 1 ? ErrorCode::corrupt_message : ErrorCode::none);
+    EXPECT_EQ(sealed.error_at(10), mismatches == 1 ? ErrorCode::corrupt_message : ErrorCode::none);
     EXPECT_EQ(sealed.error_at(12), ErrorCode::none);
   }
 }
@@ -372,7 +372,7 @@ TEST(LogSeal, truncation_does_not_rebuild_producer_state_from_corrupt_batches) {
     for (const bool is_quarantined : {true, false}) {
       SCOPED_TRACE(fmt::format("byte {}, quarantined: {}", byte, is_quarantined));
       SealedLog sealed;
-      sealed.abort_a_transaction();  // at 24 and 25, with the marker at 26
+      sealed.abort_transaction();  // at 24 and 25, with the marker at 26
       sealed.log().update_high_watermark(Offset(26));
       sealed.stop();
       sealed.open(true);
@@ -381,7 +381,7 @@ TEST(LogSeal, truncation_does_not_rebuild_producer_state_from_corrupt_batches) {
       ASSERT_TRUE(now(sealed.log().truncate_to(Offset(26), LeaderEpoch(4))));
       // Otherwise the refetched marker would complete a transaction that the producer state never saw begin.
       if (sealed.log().log_end_offset() <= Offset(24)) continue;
-      EXPECT_EQ(sealed.log().damage().from, Offset(16));
+      EXPECT_EQ(sealed.log().corruption().from, Offset(16));
       EXPECT_FALSE(sealed.world.environment.disk.files.contains(sealed.path(26, FileKind::producer_snapshot)));
     }
 }
@@ -392,17 +392,18 @@ TEST(LogSeal, corruption_does_not_hide_sole_producer_after_crash) {
     for (const bool is_before_start : {true, false}) {
       SCOPED_TRACE(fmt::format("byte {}, before startup: {}", byte, is_before_start));
       SealedLog sealed;
-      sealed.begin_a_transaction();  // at 24
+      sealed.begin_transaction();  // at 24
       for (int i = 0; i < 200; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
       sealed.kill();
       if (is_before_start) sealed.flip(16, 4, byte, 0x80);
       sealed.open(false);
       if (!is_before_start) {
         sealed.flip(16, 4, byte, 0x80);
-        ASSERT_TRUE(now(sealed.log().examine(sealed.log().segments_between(Offset(16), Offset(17)).front(), {})));
+        ASSERT_TRUE(
+            now(sealed.log().verify_segment(sealed.log().segments_between(Offset(16), Offset(17)).front(), {})));
         EXPECT_EQ(sealed.log().quarantined().size(), 1U);
       }
-      EXPECT_EQ(sealed.log().damage().needs_truncation(), is_before_start);
+      EXPECT_EQ(sealed.log().corruption().needs_truncation(), is_before_start);
     }
 }
 
@@ -415,8 +416,8 @@ TEST(LogSeal, stale_segment_does_not_resurrect_truncated_records) {
   sealed.stop();
   sealed.file(16) = older;
   sealed.open(true);
-  EXPECT_LE(sealed.log().damage().from, Offset(16));
-  EXPECT_TRUE(sealed.log().damage().needs_truncation());
+  EXPECT_LE(sealed.log().corruption().from, Offset(16));
+  EXPECT_TRUE(sealed.log().corruption().needs_truncation());
 }
 
 TEST(LogSeal, detects_stale_segment_of_same_size_despite_matching_epoch_checkpoint) {
@@ -436,7 +437,7 @@ TEST(LogSeal, detects_stale_segment_of_same_size_despite_matching_epoch_checkpoi
     sealed.file(16) = older;
     put_file(sealed.world, "leader-epoch-checkpoint", to_bytes(std::string_view("0\n3\n0 0\n1 4\n3 18\n")));
     sealed.open(true);
-    EXPECT_TRUE(sealed.log().damage().needs_truncation());
+    EXPECT_TRUE(sealed.log().corruption().needs_truncation());
   }
 }
 
@@ -449,7 +450,7 @@ TEST(LogSeal, detects_emptied_segment_above_recovery_point_after_power_loss) {
   options.recovery_point = options.high_watermark = Offset(0);
   options.seal.reset();
   sealed.world.open(std::move(options));
-  EXPECT_EQ(sealed.log().damage().from, Offset(8));
+  EXPECT_EQ(sealed.log().corruption().from, Offset(8));
 }
 
 TEST(LogSeal, detects_gap_in_compacted_log_without_manifest_after_power_loss) {
@@ -464,13 +465,13 @@ TEST(LogSeal, detects_gap_in_compacted_log_without_manifest_after_power_loss) {
     options.had_clean_shutdown = false;
     options.recovery_point = Offset(0);
     sealed.world.open(std::move(options));
-    EXPECT_EQ(sealed.log().damage().from, Offset(is_deleted ? 0 : 8));
+    EXPECT_EQ(sealed.log().corruption().from, Offset(is_deleted ? 0 : 8));
   }
 }
 
 TEST(LogSeal, detects_missing_segment_listed_as_empty_in_stale_manifest) {
-  for (const bool is_power_cut : {true, false}) {
-    SCOPED_TRACE(is_power_cut);
+  for (const bool is_power_loss : {true, false}) {
+    SCOPED_TRACE(is_power_loss);
     SealedLog sealed;
     const Bytes older = sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest");
     ASSERT_TRUE(now(sealed.log().roll()));
@@ -480,9 +481,9 @@ TEST(LogSeal, detects_missing_segment_listed_as_empty_in_stale_manifest) {
     sealed.world.environment.disk.files.erase(sealed.path(16));
     LogOptions options = sealed.options();
     options.had_clean_shutdown = false;
-    options.was_only_killed = !is_power_cut;
+    options.crashed_without_reboot = !is_power_loss;
     sealed.world.open(std::move(options));
-    EXPECT_TRUE(sealed.log().damage().is_any());
+    EXPECT_TRUE(sealed.log().corruption().is_corrupt());
     EXPECT_TRUE(sealed.log().log_end_offset() == Offset(16) || sealed.error_at(16) == ErrorCode::corrupt_message);
   }
 }
@@ -494,12 +495,12 @@ TEST(LogSeal, corruption_is_detected_again_after_crash_before_seal_update) {
   sealed.open(true);
   sealed.world.crash();
   sealed.open(false);
-  EXPECT_EQ(sealed.log().damage().from, Offset(8));
+  EXPECT_EQ(sealed.log().corruption().from, Offset(8));
 
-  sealed.log().accept_damage();
+  sealed.log().accept_data_loss();
   sealed.stop();
   sealed.open(true);
-  EXPECT_FALSE(sealed.log().damage().is_any());
+  EXPECT_FALSE(sealed.log().corruption().is_corrupt());
 }
 
 // A crash right after broker registration invalidates the seal, as does running Apache Kafka on the directory.
@@ -515,7 +516,7 @@ TEST(LogSeal, manifest_detects_loss_in_compacted_log_without_seal) {
       LogOptions options = sealed.options();
       options.seal.reset();
       sealed.world.open(std::move(options));
-      EXPECT_EQ(sealed.log().damage().from, Offset(is_deleted ? 0 : 8)) << "start " << start;
+      EXPECT_EQ(sealed.log().corruption().from, Offset(is_deleted ? 0 : 8)) << "start " << start;
       sealed.world.crash();
     }
   }
@@ -542,9 +543,9 @@ TEST(LogSeal, compaction_does_not_mask_concurrently_detected_corruption) {
   sealed.log().update_config(sealed.world.config);
   const auto reads_between_turns = [&sealed](uint64_t) -> runtime::task<void> {
     if (!now(sealed.log().environment().files().status(SealedLog::path(0) + ".cleaned"))) co_return;
-    if (sealed.log().has_damage()) co_return;
+    if (sealed.log().has_corruption()) co_return;
     sealed.flip(8, 1, SealedLog::epoch_byte, 1);
-    EXPECT_TRUE(co_await sealed.log().examine(sealed.log().segments_between(Offset(8), Offset(9)).front(), {}));
+    EXPECT_TRUE(co_await sealed.log().verify_segment(sealed.log().segments_between(Offset(8), Offset(9)).front(), {}));
   };
   EXPECT_FALSE(now(clean_log(sealed.log(), {.first_dirty = Offset(0), .first_uncleanable = Offset(16)},
                              {.throttle = reads_between_turns})));
@@ -552,40 +553,40 @@ TEST(LogSeal, compaction_does_not_mask_concurrently_detected_corruption) {
 }
 
 TEST(LogSeal, detects_gap_left_by_backup_copied_over_log) {
-  enum Start { sealed_cleanly, without_seal, as_after_power_cut };
+  enum Start { sealed_cleanly, without_seal, after_power_loss };
   for (const bool is_compacted : {false, true})
-    for (const Start start : {sealed_cleanly, without_seal, as_after_power_cut}) {
+    for (const Start start : {sealed_cleanly, without_seal, after_power_loss}) {
       SCOPED_TRACE(fmt::format("compacted: {}, start: {}", is_compacted, int{start}));
       SealedLog sealed;
       const auto backup =
           std::pair(sealed.file(16), sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest"));
-      sealed.follow(24);
+      sealed.append_as_follower(24);
       ASSERT_TRUE(now(sealed.log().roll()));
-      sealed.follow(26);
+      sealed.append_as_follower(26);
       sealed.stop();
       std::tie(sealed.file(16), sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest")) = backup;
       sealed.world.config.is_compacted = is_compacted;
       LogOptions options = sealed.options();
-      options.had_clean_shutdown = start != as_after_power_cut;
-      if (start == as_after_power_cut) options.recovery_point = Offset(0);
+      options.had_clean_shutdown = start != after_power_loss;
+      if (start == after_power_loss) options.recovery_point = Offset(0);
       if (start != sealed_cleanly) options.seal.reset();
       sealed.world.open(std::move(options));
-      EXPECT_EQ(sealed.log().damage().from, Offset(16));
+      EXPECT_EQ(sealed.log().corruption().from, Offset(16));
     }
 }
 
 TEST(LogSeal, exact_log_end_offset_is_known_after_crash_with_small_isr) {
-  enum Then { nothing, truncated, shortened };
-  for (const Then then : {nothing, truncated, shortened}) {
-    SCOPED_TRACE(then);
+  enum Action { nothing, truncated, shortened };
+  for (const Action action : {nothing, truncated, shortened}) {
+    SCOPED_TRACE(action);
     SealedLog sealed;
-    sealed.log().set_records_end(true);
-    sealed.follow(24);
-    if (then == truncated) ASSERT_TRUE(now(sealed.log().truncate_to(Offset(24))));
+    sealed.log().set_persist_end_offset(true);
+    sealed.append_as_follower(24);
+    if (action == truncated) ASSERT_TRUE(now(sealed.log().truncate_to(Offset(24))));
     sealed.kill();
-    if (then == shortened) sealed.file(16).resize(4 * sealed.batch_bytes);
+    if (action == shortened) sealed.file(16).resize(4 * sealed.batch_bytes);
     sealed.open(false);
-    EXPECT_EQ(sealed.log().damage().is_incomplete, then == shortened);
+    EXPECT_EQ(sealed.log().corruption().is_incomplete, action == shortened);
   }
 }
 
@@ -611,7 +612,7 @@ TEST(LogSeal, raising_delete_retention_does_not_extend_caught_up_window) {
   sealed.world.config.is_compacted = true;
   sealed.world.config.delete_retention_ms = 2 * 3'600'000;
   sealed.log().update_config(sealed.world.config);
-  sealed.log().note_caught_up();
+  sealed.log().mark_caught_up();
   sealed.stop();
   sealed.world.config.delete_retention_ms = 24 * 3'600'000;
   sealed.open(true);
@@ -647,9 +648,9 @@ TEST(LogSeal, batch_corrupted_between_appends_is_not_served) {
 TEST(LogSeal, reverification_is_limited_by_budget) {
   DirectoryHealth health("/data");
   const auto megabytes_at = [&health](int64_t now_ms) {
-    int taken = 0;
-    while (health.take_verification_budget(1'000'000, SealedLog::first_ms + now_ms)) ++taken;
-    return taken;
+    int granted = 0;
+    while (health.try_spend_verification_budget(1'000'000, SealedLog::first_ms + now_ms)) ++granted;
+    return granted;
   };
   EXPECT_EQ(megabytes_at(0), 17);
   EXPECT_EQ(megabytes_at(1000), 4);
@@ -685,7 +686,7 @@ TEST(LogSeal, seal_overrides_checkpoints_unless_broker_epoch_changed) {
 TEST(LogSeal, recorded_corruption_survives_broker_epoch_change) {
   LogWorld world;
   auto directory = now(LogDirectory::open(world.environment, "/data")).value();
-  ASSERT_TRUE(now(directory->write_seal({7, false, {{.topic = "t", .log = {.damage = {.from = Offset(5)}}}}})));
+  ASSERT_TRUE(now(directory->write_seal({7, false, {{.topic = "t", .log = {.corruption = {.from = Offset(5)}}}}})));
   directory.reset();
 
   directory = now(LogDirectory::open(world.environment, "/data")).value();
@@ -693,7 +694,7 @@ TEST(LogSeal, recorded_corruption_survives_broker_epoch_change) {
   LogOptions options = world.options();
   directory->fill(options);
   ASSERT_TRUE(options.seal);
-  EXPECT_EQ(options.seal->damage.from, Offset(5));
+  EXPECT_EQ(options.seal->corruption.from, Offset(5));
 }
 
 }  // namespace

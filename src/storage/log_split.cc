@@ -24,8 +24,8 @@ constexpr size_t copy_block_bytes = 256 * 1024;
 // Returns the first offset of the scanner's current batch. A legacy compressed batch stores it only in its inner
 // messages.
 log_result<Offset> first_offset(const BatchScanner& scanner) {
-  const auto offset = protocol::first_offset_in_any_magic(scanner.bytes());
-  if (!offset) return fail(Error(protocol::ErrorCode::corrupt_message, offset.error().what));
+  const auto offset = protocol::first_offset_any_magic(scanner.bytes());
+  if (!offset) return fail(Error(protocol::ErrorCode::corrupt_message, offset.error().message));
   return *offset;
 }
 
@@ -63,12 +63,12 @@ task<log_result<>> LogLoader::write_piece(SegmentPtr from, Piece piece) {
   MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path(name), runtime::OpenMode::truncate));
   Bytes block(copy_block_bytes);
   for (uint64_t at = piece.begin; at < piece.end;) {
-    const MutableByteView wanted = MutableByteView(block).first(std::min<uint64_t>(block.size(), piece.end - at));
-    MOLDAU_CO_TRY(const size_t got, co_await source->read_at(at, wanted));
-    if (got < wanted.size()) co_return fail(Error(runtime::IoError{EIO, "read", source->path()}));
-    const ByteView parts[] = {wanted};
+    const MutableByteView chunk = MutableByteView(block).first(std::min<uint64_t>(block.size(), piece.end - at));
+    MOLDAU_CO_TRY(const size_t bytes_read, co_await source->read_at(at, chunk));
+    if (bytes_read < chunk.size()) co_return fail(Error(runtime::IoError{EIO, "read", source->path()}));
+    const ByteView parts[] = {chunk};
     MOLDAU_CO_CHECK(co_await to->write_at(at - piece.begin, parts));
-    at += got;
+    at += bytes_read;
     if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
   }
   MOLDAU_CO_CHECK(co_await to->sync());
@@ -86,11 +86,11 @@ task<log_result<>> LogLoader::split(SegmentPtr segment) {
   const auto is_outside = [&](const Piece& piece) {
     return piece.base_offset < segment->base_offset() || (next != nullptr && piece.base_offset >= next->base_offset());
   };
-  if (const auto wrong = std::ranges::find_if(pieces, is_outside); wrong != pieces.end())
+  if (const auto invalid = std::ranges::find_if(pieces, is_outside); invalid != pieces.end())
     co_return fail(Error(protocol::ErrorCode::corrupt_message,
                          fmt::format("{} is corrupt: offset {} at position {} belongs to another segment. Copy the "
                                      "readable records with `moldau log salvage`",
-                                     segment->path(FileKind::log), wrong->base_offset, wrong->begin)));
+                                     segment->path(FileKind::log), invalid->base_offset, invalid->begin)));
   log_warning("{}: index offset overflow; splitting into {} segments", segment->path(FileKind::log), pieces.size());
   MOLDAU_CO_TRY(const std::vector<AbortedTransaction> aborted,
                 co_await segment->transactions().read_all(segment->path(FileKind::transaction_index)));
@@ -117,13 +117,13 @@ task<log_result<>> LogLoader::split(SegmentPtr segment) {
 
   Offset end(INT64_MAX);  // base offset of the following piece
   for (const Piece& piece : pieces) {
-    SegmentPtr made = log_.make_segment(piece.base_offset);
-    MOLDAU_CO_CHECK(co_await made->open_existing());
+    SegmentPtr new_segment = log_.make_segment(piece.base_offset);
+    MOLDAU_CO_CHECK(co_await new_segment->open_existing());
     for (const AbortedTransaction& transaction : aborted)
       if (transaction.last_offset >= piece.base_offset && transaction.last_offset < end)
-        co_await made->append_aborted(transaction);
-    MOLDAU_CO_CHECK(co_await made->rebuild_indexes(log_.config()));
-    log_.segments.emplace(piece.base_offset, std::move(made));
+        co_await new_segment->append_aborted(transaction);
+    MOLDAU_CO_CHECK(co_await new_segment->rebuild_indexes(log_.config()));
+    log_.segments.emplace(piece.base_offset, std::move(new_segment));
     end = piece.base_offset;
   }
   co_return log_result<>{};

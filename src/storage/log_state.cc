@@ -20,7 +20,7 @@ SegmentPtr LogState::make_segment(Offset base_offset, bool has_transaction_index
                                    has_transaction_index);
 }
 
-void LogState::note_deleted(const Segment& segment) {
+void LogState::schedule_file_deletion(const Segment& segment) {
   const int64_t due_ms = options.now_ms() + config().file_delete_delay_ms;
   for (const FileKind kind : {FileKind::log, FileKind::offset_index, FileKind::time_index, FileKind::transaction_index})
     deleted_files.push_back({due_ms, file_path(directory(), segment.base_offset(), kind, FileStage::deleted)});
@@ -28,9 +28,9 @@ void LogState::note_deleted(const Segment& segment) {
 
 task<log_result<>> LogState::remove_segments(const Held&, std::vector<SegmentPtr> removed) {
   for (const SegmentPtr& segment : removed) {
-    MOLDAU_ASSERT(holds(segments, segment));
+    MOLDAU_ASSERT(contains_segment(segments, segment));
     MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
-    note_deleted(*segment);
+    schedule_file_deletion(*segment);
     segments.erase(segment->base_offset());
   }
   co_return log_result<>{};
@@ -55,13 +55,13 @@ task<log_result<>> LogState::write_epochs(const Held&) {
 
 task<log_result<>> LogState::write_epochs_if_possible(const Held& held) {
   auto written = co_await write_epochs(held);
-  if (written || !written.error().may_pass()) co_return written;
+  if (written || !written.error().is_transient()) co_return written;
   log_warning("{}: cannot write leader-epoch-checkpoint; retrying on the next append: {}", directory(),
               written.error().message);
   co_return log_result<>{};
 }
 
-task<> LogState::write_end(const Held&, Offset end) {
+task<> LogState::write_end_file(const Held&, Offset end) {
   if (!end_file_handle) end_file_handle.emplace(*options.open_files, FileUse::index);
   runtime::FilePtr file = end_file_handle->if_open();
   if (file == nullptr) {
@@ -75,7 +75,7 @@ task<> LogState::write_end(const Held&, Offset end) {
   (void)co_await file->write_at(0, parts);
 }
 
-task<log_result<>> LogState::remove_end(const Held&) {
+task<log_result<>> LogState::remove_end_file(const Held&) {
   if (!options.keeps_manifest) co_return log_result<>{};
   end_file_handle.reset();
   const auto removed = co_await files().remove(fmt::format("{}/{}", directory(), end_file));
@@ -95,12 +95,12 @@ uint32_t LogState::epochs_crc(Offset end) const {
   return crc;
 }
 
-void LogState::note_damage(LogDamage found, std::string reason) {
+void LogState::record_corruption(LogCorruption found, std::string reason) {
   if (found.needs_truncation())
-    damage.from = damage.needs_truncation() ? std::min(damage.from, found.from) : found.from;
-  damage.is_incomplete = damage.is_incomplete || found.is_incomplete;
-  if (reason != damage_reason) log_error("{}: {}", directory(), reason);
-  damage_reason = std::move(reason);
+    corruption.from = corruption.needs_truncation() ? std::min(corruption.from, found.from) : found.from;
+  corruption.is_incomplete = corruption.is_incomplete || found.is_incomplete;
+  if (reason != corruption_reason) log_error("{}: {}", directory(), reason);
+  corruption_reason = std::move(reason);
 }
 
 }  // namespace moldau::storage

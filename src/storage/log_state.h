@@ -20,13 +20,13 @@
 namespace moldau::storage {
 
 struct LogState {
-  using Held = runtime::Mutex::Held;
+  using Held = runtime::Mutex::Guard;
   struct DeletedFile {
     int64_t due_ms = 0;
     std::string path;
   };
 
-  explicit LogState(LogOptions with) : options(std::move(with)), producers(options, segments) {}
+  explicit LogState(LogOptions log_options) : options(std::move(log_options)), producers(options, segments) {}
   LogState(const LogState&) = delete;
 
   [[nodiscard]] const std::string& directory() const { return options.directory; }
@@ -47,7 +47,7 @@ struct LogState {
   // Removes segments from the log. Their files are renamed to `.deleted` and unlinked after file.delete.delay.ms.
   runtime::task<log_result<>> remove_segments(const Held& held, std::vector<SegmentPtr> removed);
   runtime::task<log_result<>> delete_snapshots_of(const Held& held, const std::vector<SegmentPtr>& removed);
-  void note_deleted(const Segment& segment);
+  void schedule_file_deletion(const Segment& segment);
 
   // Writes leader-epoch-checkpoint if `epochs` has changed.
   runtime::task<log_result<>> write_epochs(const Held& held);
@@ -60,16 +60,16 @@ struct LogState {
   runtime::task<log_result<>> remove_manifest(const Held& held);
   runtime::task<> write_manifest(const Held& held);
   // Whether the manifest lacks aborted transactions that recovery after a process crash would not rediscover.
-  [[nodiscard]] bool has_unlisted_aborts() const { return active().facts().aborted != listed_aborted; }
+  [[nodiscard]] bool has_unlisted_aborts() const { return active().summary().aborted != listed_aborted; }
   // `moldau.end` is trusted only after a process crash, so it needs no flush. A failed write leaves an earlier offset
   // in it. It must be removed before the log is truncated.
-  runtime::task<> write_end(const Held& held, Offset end);
-  runtime::task<log_result<>> remove_end(const Held& held);
+  runtime::task<> write_end_file(const Held& held, Offset end);
+  runtime::task<log_result<>> remove_end_file(const Held& held);
   // Returns the CRC of the leader epoch entries that start below `end`.
   [[nodiscard]] uint32_t epochs_crc(Offset end) const;
 
   // Records corruption, and logs `reason` unless it repeats the previous one.
-  void note_damage(LogDamage found, std::string reason);
+  void record_corruption(LogCorruption found, std::string reason);
 
   LogOptions options;
   SegmentMap segments;  // never empty once loaded
@@ -78,14 +78,14 @@ struct LogState {
   ProducerHistory producers;
   Durability durability;
   Offset log_start{0};
-  LogDamage damage;
-  std::string damage_reason;
+  LogCorruption corruption;
+  std::string corruption_reason;
   AbortedDigest listed_aborted;  // the manifest's digest for the active segment
   std::optional<CachedFile> end_file_handle;
   // The offset range whose batch headers were applied to the producer state without CRC verification after a process
   // crash.
-  Offset skimmed_from{0};
-  Offset skimmed_end{0};
+  Offset unverified_replay_start{0};
+  Offset unverified_replay_end{0};
   std::vector<DeletedFile> deleted_files;  // ordered by due time
 };
 

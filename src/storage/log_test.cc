@@ -31,9 +31,9 @@ TEST(Log, rejects_batch_with_invalid_crc) {
   world.open();
   Bytes batch = batch_of(1);
   batch.back() ^= std::byte{1};
-  const auto refused = append(world, batch);
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, protocol::ErrorCode::corrupt_message);
+  const auto rejected = append(world, batch);
+  ASSERT_FALSE(rejected);
+  EXPECT_EQ(rejected.error().code, protocol::ErrorCode::corrupt_message);
   EXPECT_EQ(world.log->log_end_offset(), Offset(0));
 }
 
@@ -71,32 +71,32 @@ TEST(Log, full_disk_fails_only_the_append) {
   ASSERT_TRUE(append(world, batch_of(2)));
   const uint64_t size_bytes = world.log->size_bytes();
   world.environment.disk.free_space_bytes = 20;
-  const auto refused = append(world, batch_of(2));
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, protocol::ErrorCode::kafka_storage_error);
+  const auto rejected = append(world, batch_of(2));
+  ASSERT_FALSE(rejected);
+  EXPECT_EQ(rejected.error().code, protocol::ErrorCode::kafka_storage_error);
   EXPECT_FALSE(world.log->is_offline());
   EXPECT_EQ(world.environment.disk.bytes_of(world.path("00000000000000000000.log")).size(), size_bytes);
   world.environment.disk.free_space_bytes = INT64_MAX;
-  const auto again = append(world, batch_of(2));
-  ASSERT_TRUE(again);
-  EXPECT_EQ(again->first_offset, Offset(2));
+  const auto retry = append(world, batch_of(2));
+  ASSERT_TRUE(retry);
+  EXPECT_EQ(retry->first_offset, Offset(2));
 }
 
 TEST(Log, free_space_limit_applies_only_to_clients) {
   LogWorld world;
   world.open();
-  world.health->set_room(10);
-  const auto refused = append(world, batch_of(1));
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, protocol::ErrorCode::kafka_storage_error);
+  world.health->set_free_space(10);
+  const auto rejected = append(world, batch_of(1));
+  ASSERT_FALSE(rejected);
+  EXPECT_EQ(rejected.error().code, protocol::ErrorCode::kafka_storage_error);
   EXPECT_EQ(world.log->log_end_offset(), Offset(0));
-  Bytes own = batch_of(1);
-  LeaderAppend of_coordinator;
-  of_coordinator.records = own;
-  of_coordinator.leader_epoch = LeaderEpoch(0);
-  of_coordinator.origin = AppendOrigin::coordinator;
-  EXPECT_TRUE(now(world.log->append_as_leader(of_coordinator)));
-  world.health->set_room(INT64_MAX);
+  Bytes batch = batch_of(1);
+  LeaderAppend coordinator_append;
+  coordinator_append.records = batch;
+  coordinator_append.leader_epoch = LeaderEpoch(0);
+  coordinator_append.origin = AppendOrigin::coordinator;
+  EXPECT_TRUE(now(world.log->append_as_leader(coordinator_append)));
+  world.health->set_free_space(INT64_MAX);
   EXPECT_TRUE(append(world, batch_of(1)));
 }
 
@@ -138,8 +138,8 @@ TEST(Log, recovers_records_and_truncates_torn_tail_after_crash) {
   tail.resize(tail.size() - 5);
   world.reopen(false, Offset(0));
   EXPECT_EQ(world.log->log_end_offset(), Offset(18));
-  EXPECT_GT(world.report.bytes_cut, 0U);
-  EXPECT_TRUE(world.report.damage.empty());
+  EXPECT_GT(world.report.bytes_truncated, 0U);
+  EXPECT_TRUE(world.report.corruption.empty());
   const auto read = now(world.log->read(Offset(17), 1000, true, ReadIsolation::log_end));
   ASSERT_TRUE(read);
   EXPECT_GT(read->size_bytes, 0U);
@@ -155,16 +155,16 @@ TEST(Log, ends_at_closed_segment_shortened_by_power_loss) {
     const Bytes batch = batch_of(2);
     while (world.log->segment_count() < 3) ASSERT_TRUE(append(world, batch));
     const Offset closed = world.log->segments()[1].base_offset;
-    const Offset begun = world.log->segments()[2].base_offset;
+    const Offset next_base = world.log->segments()[2].base_offset;
     world.crash();
-    world.environment.disk.bytes_of("/data/t-0/" + file_name(begun, FileKind::log))
+    world.environment.disk.bytes_of("/data/t-0/" + file_name(next_base, FileKind::log))
         .resize(static_cast<size_t>(torn_bytes));
     const size_t kept_batches = static_cast<size_t>(kept_bytes) / batch.size();
     world.environment.disk.bytes_of("/data/t-0/" + file_name(closed, FileKind::log))
         .resize(kept_batches * batch.size());
     world.reopen(false, closed);
     EXPECT_EQ(world.log->log_end_offset(), closed + static_cast<int64_t>(2 * kept_batches));
-    EXPECT_GT(world.report.segments_cut, 0U) << "the replica must not become leader before it has caught up";
+    EXPECT_GT(world.report.segments_dropped, 0U) << "the replica must not become leader before it has caught up";
     ASSERT_TRUE(append(world, batch));
   }
 }
@@ -179,8 +179,8 @@ TEST(Log, keeps_and_reports_corrupt_flushed_records) {
   world.environment.disk.bytes_of(world.path("00000000000000000000.log"))[80] ^= std::byte{1};
   world.reopen(false, Offset(8));
   EXPECT_EQ(world.log->log_end_offset(), Offset(8));
-  EXPECT_EQ(world.report.damage.size(), 1U);
-  EXPECT_EQ(world.report.bytes_cut, 0U);
+  EXPECT_EQ(world.report.corruption.size(), 1U);
+  EXPECT_EQ(world.report.bytes_truncated, 0U);
 }
 
 TEST(Log, loads_a_clean_log_without_reading_its_segments) {
@@ -278,19 +278,19 @@ TEST(Log, detects_duplicate_of_deleted_record_after_restart) {
   LogWorld world;
   world.config.retention_bytes = 0;
   world.open();
-  const auto once = [] {
+  const auto producer_batch = [] {
     return batch_of(1, 1'750'000'000'000,
                     {.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = 0});
   };
-  ASSERT_TRUE(append(world, once()));
+  ASSERT_TRUE(append(world, producer_batch()));
   world.log->update_high_watermark(world.log->log_end_offset());
   ASSERT_TRUE(now(world.log->delete_old_segments()));
   ASSERT_EQ(world.log->log_start_offset(), Offset(1));
   world.crash();
   world.reopen(false, Offset(1), Offset(1), Offset(1));
-  const auto again = append(world, once());
-  ASSERT_TRUE(again);
-  EXPECT_TRUE(again->is_duplicate);
+  const auto retry = append(world, producer_batch());
+  ASSERT_TRUE(retry);
+  EXPECT_TRUE(retry->is_duplicate);
 }
 
 }  // namespace

@@ -8,8 +8,8 @@ namespace {
 
 using runtime::task;
 
-constexpr ProducerId of_both(7);
-constexpr ProducerId of_the_new_one(8);
+constexpr ProducerId old_producer(7);
+constexpr ProducerId new_producer(8);
 
 task<AppendInfo> write(Log& log, ProducerId producer, int32_t sequence) {
   Bytes batch = batch_of(1, log.environment().wall_clock_ms(),
@@ -25,23 +25,23 @@ task<void> replace_history(Log& log) {
   for (int32_t sequence = 0; sequence < 11; ++sequence) {
     if (sequence == 6) EXPECT_TRUE(co_await log.take_producer_snapshot());
     if (sequence == 10) EXPECT_TRUE(co_await log.roll());
-    co_await write(log, of_both, sequence);
+    co_await write(log, old_producer, sequence);
   }
   EXPECT_TRUE(co_await log.flush());
   EXPECT_TRUE(co_await log.truncate_to(Offset(4)));
-  for (int32_t sequence = 0; sequence < 8; ++sequence) co_await write(log, of_the_new_one, sequence);
+  for (int32_t sequence = 0; sequence < 8; ++sequence) co_await write(log, new_producer, sequence);
   EXPECT_TRUE(co_await log.flush());
   EXPECT_EQ(log.recovery_point(), Offset(12));
 }
 
 // Checks that both producers can continue and that their retries are detected as duplicates.
-task<void> go_on(Log& log) {
+task<void> expect_producers_resume(Log& log) {
   EXPECT_EQ(log.log_end_offset(), Offset(12));
-  EXPECT_TRUE((co_await write(log, of_both, 3)).is_duplicate);
-  EXPECT_FALSE((co_await write(log, of_both, 4)).is_duplicate);
+  EXPECT_TRUE((co_await write(log, old_producer, 3)).is_duplicate);
+  EXPECT_FALSE((co_await write(log, old_producer, 4)).is_duplicate);
   for (int32_t sequence = 3; sequence < 8; ++sequence)
-    EXPECT_TRUE((co_await write(log, of_the_new_one, sequence)).is_duplicate);
-  EXPECT_FALSE((co_await write(log, of_the_new_one, 8)).is_duplicate);
+    EXPECT_TRUE((co_await write(log, new_producer, sequence)).is_duplicate);
+  EXPECT_FALSE((co_await write(log, new_producer, 8)).is_duplicate);
 }
 
 std::vector<std::string> snapshots_on(const runtime::simulated::Disk& disk) {
@@ -57,11 +57,11 @@ TEST(LogTruncateProducers, truncated_snapshots_do_not_reappear_after_power_loss)
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
     world.options.producers.producer_id_expiration_ms = INT64_MAX;
-    world.tell(replace_history);
+    world.run_until_idle(replace_history);
     world.cut_power();
     EXPECT_EQ(snapshots_on(world.node.disk), std::vector<std::string>{"/data/t-0/00000000000000000004.snapshot"});
     world.options.recovery_point = Offset(12);
-    world.run(go_on);
+    world.run(expect_producers_resume);
   }
 }
 
@@ -69,48 +69,48 @@ TEST(LogTruncateProducers, truncated_snapshots_do_not_reappear_after_power_loss)
 // the snapshot is deleted. A later shutdown snapshot at the same offset must be kept.
 TEST(LogTruncateProducers, shutdown_snapshot_is_kept_at_offset_of_discarded_snapshot) {
   SimulatedLogWorld world(1);
-  world.tell([](Log& log) -> task<void> {
-    Bytes two = batch_of(2);
-    EXPECT_TRUE(co_await log.append_as_leader({.records = two, .leader_epoch = LeaderEpoch(1)}));
+  world.run_until_idle([](Log& log) -> task<void> {
+    Bytes batch = batch_of(2);
+    EXPECT_TRUE(co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(1)}));
     EXPECT_TRUE(co_await log.truncate_to(Offset(1)));
     EXPECT_TRUE(co_await log.take_producer_snapshot());
   });
   world.kill();
-  world.options.was_only_killed = true;
+  world.options.crashed_without_reboot = true;
   world.run([](Log& log) -> task<void> {
     EXPECT_EQ(log.log_end_offset(), Offset(0));
-    co_await write(log, of_the_new_one, 0);
+    co_await write(log, new_producer, 0);
     EXPECT_TRUE(co_await log.close());
   });
-  world.options.was_only_killed = false;
+  world.options.crashed_without_reboot = false;
   world.options.had_clean_shutdown = true;
-  world.run([](Log& log) -> task<void> { EXPECT_TRUE((co_await write(log, of_the_new_one, 0)).is_duplicate); });
+  world.run([](Log& log) -> task<void> { EXPECT_TRUE((co_await write(log, new_producer, 0)).is_duplicate); });
 }
 
 // A snapshot found at the log end offset on startup becomes a segment's base snapshot, and is deleted with that
 // segment. It must not be confused with a later shutdown snapshot at the same offset.
 TEST(LogTruncateProducers, shutdown_snapshot_is_kept_at_offset_of_truncated_segment) {
   SimulatedLogWorld world(1);
-  world.tell([](Log& log) -> task<void> {
-    co_await write(log, of_both, 0);
+  world.run_until_idle([](Log& log) -> task<void> {
+    co_await write(log, old_producer, 0);
     EXPECT_TRUE(co_await log.take_producer_snapshot());
   });
   world.kill();
-  world.options.was_only_killed = true;
+  world.options.crashed_without_reboot = true;
   world.run([](Log& log) -> task<void> {
     EXPECT_TRUE(co_await log.roll());
     EXPECT_TRUE(co_await log.truncate_to(Offset(0)));
-    co_await write(log, of_the_new_one, 0);
+    co_await write(log, new_producer, 0);
     EXPECT_TRUE(co_await log.close());
   });
-  world.options.was_only_killed = false;
+  world.options.crashed_without_reboot = false;
   world.options.had_clean_shutdown = true;
-  world.run([](Log& log) -> task<void> { EXPECT_TRUE((co_await write(log, of_the_new_one, 0)).is_duplicate); });
+  world.run([](Log& log) -> task<void> { EXPECT_TRUE((co_await write(log, new_producer, 0)).is_duplicate); });
 }
 
-task<void> abort_a_transaction(Log& log) {
+task<void> abort_transaction(Log& log) {
   protocol::BatchOptions options{
-      .producer_id = of_both, .producer_epoch = ProducerEpoch(0), .base_sequence = 0, .is_transactional = true};
+      .producer_id = old_producer, .producer_epoch = ProducerEpoch(0), .base_sequence = 0, .is_transactional = true};
   Bytes records = batch_of(2, log.environment().wall_clock_ms(), options);
   const auto written = co_await log.append_as_leader({.records = records, .leader_epoch = LeaderEpoch(1)});
   EXPECT_TRUE(written) << written.error().message;
@@ -135,14 +135,14 @@ TEST(LogTruncateProducers, crash_during_truncation_does_not_expose_aborted_recor
     world.options.producers.verify_transactions = false;
     bool is_truncating = false;
     world.start([&](Log& log) -> task<void> {
-      co_await abort_a_transaction(log);
+      co_await abort_transaction(log);
       is_truncating = true;
       EXPECT_TRUE(co_await log.truncate_to(Offset(1)));
     });
     EXPECT_TRUE(world.world.run_until([&] { return is_truncating; }, SimulatedLogWorld::limit_us));
-    for (uint64_t i = 0; i < steps && !world.is_told; ++i) world.world.step();
+    for (uint64_t i = 0; i < steps && !world.is_finished; ++i) world.world.step();
     world.kill();
-    world.options.was_only_killed = true;
+    world.options.crashed_without_reboot = true;
     world.run([](Log& log) -> task<void> {
       log.update_high_watermark(log.log_end_offset());
       if (log.last_stable_offset() == Offset(0)) co_return;

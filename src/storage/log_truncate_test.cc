@@ -48,10 +48,10 @@ task<void> write(Log& log, int count, int32_t leader_epoch) {
 }
 
 // Reopens the log and returns the leader epochs of the records below `end`.
-std::vector<int32_t> epochs_found(SimulatedLogWorld& world, Offset recovery_point, bool was_only_killed,
-                                  Offset end = Offset(INT64_MAX)) {
+std::vector<int32_t> recovered_epochs(SimulatedLogWorld& world, Offset recovery_point, bool crashed_without_reboot,
+                                      Offset end = Offset(INT64_MAX)) {
   world.options.recovery_point = recovery_point;
-  world.options.was_only_killed = was_only_killed;
+  world.options.crashed_without_reboot = crashed_without_reboot;
   std::vector<int32_t> epochs;
   world.run([&epochs, end](Log& log) -> task<void> {
     for (Offset at(0); at < std::min(end, log.log_end_offset()); at = at + 1) {
@@ -71,25 +71,25 @@ std::vector<int32_t> epochs_found(SimulatedLogWorld& world, Offset recovery_poin
 // Flushes eleven records, truncates to offset 4, and appends two records in a new epoch. They have the same size as
 // those they replace, so they line up with the old batches in the file. The node crashes after `steps` simulation
 // steps. `is_done` reports whether the truncation had completed.
-std::vector<int32_t> epochs_after(uint64_t seed, uint64_t steps, bool is_power_cut, bool& is_done) {
+std::vector<int32_t> epochs_after(uint64_t seed, uint64_t steps, bool is_power_loss, bool& is_done) {
   SmallSegments world(seed);
-  bool is_begun = false;
+  bool has_started = false;
   is_done = false;
   world.start([&](Log& log) -> task<void> {
     co_await write(log, 11, 1);
     EXPECT_TRUE(co_await log.flush());
-    is_begun = true;
+    has_started = true;
     EXPECT_TRUE(co_await log.truncate_to(Offset(4)));
     is_done = true;
     co_await write(log, 2, 2);
   });
-  EXPECT_TRUE(world.world.run_until([&] { return is_begun; }, SimulatedLogWorld::limit_us));
-  for (uint64_t i = 0; i < steps && !world.is_told; ++i) world.world.step();
-  if (is_power_cut)
+  EXPECT_TRUE(world.world.run_until([&] { return has_started; }, SimulatedLogWorld::limit_us));
+  for (uint64_t i = 0; i < steps && !world.is_finished; ++i) world.world.step();
+  if (is_power_loss)
     world.cut_power();
   else
     world.kill();
-  return epochs_found(world, Offset(4), !is_power_cut);
+  return recovered_epochs(world, Offset(4), !is_power_loss);
 }
 
 TEST(LogTruncate, truncated_records_do_not_reappear_after_power_loss) {
@@ -109,7 +109,7 @@ TEST(LogTruncate, truncated_records_do_not_reappear_after_power_loss) {
 TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
-    world.tell([](Log& log) -> task<void> {
+    world.run_until_idle([](Log& log) -> task<void> {
       // When the records are deleted, the second segment's flush is still waiting for the first.
       for (int i = 0; i < 2; ++i) {
         co_await write(log, 2, 1);
@@ -121,7 +121,7 @@ TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
       EXPECT_TRUE(co_await log.flush());
     });
     world.cut_power();
-    EXPECT_EQ(epochs_found(world, Offset(0), false).size(), 5U) << "seed " << seed;
+    EXPECT_EQ(recovered_epochs(world, Offset(0), false).size(), 5U) << "seed " << seed;
   }
 }
 
@@ -131,13 +131,13 @@ TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_poin
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
     bool is_removed = false;
-    world.tell([&](Log& log) -> task<void> {
+    world.run_until_idle([&](Log& log) -> task<void> {
       co_await write(log, 2, 1);
       // Delay the first segment's flush so that the second is deleted before it is flushed.
-      const auto usual_us = std::exchange(world.node.disk_faults.latency_us_max, 60'000'000);
+      const auto saved_latency_us = std::exchange(world.node.disk_faults.max_latency_us, 60'000'000);
       EXPECT_TRUE(co_await log.roll());
       co_await runtime::sleep_ms(1);
-      world.node.disk_faults.latency_us_max = usual_us;
+      world.node.disk_faults.max_latency_us = saved_latency_us;
       co_await write(log, 2, 1);
       EXPECT_TRUE(co_await log.roll());
       log.update_high_watermark(log.log_end_offset());
@@ -151,7 +151,7 @@ TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_poin
     ASSERT_TRUE(is_removed);
     world.options.recovery_point = Offset(4);
     world.run([](Log&) { return runtime::ready(); });
-    if (!world.report.damage.empty()) ADD_FAILURE() << world.report.damage.front();
+    if (!world.report.corruption.empty()) ADD_FAILURE() << world.report.corruption.front();
   }
 }
 
@@ -159,23 +159,23 @@ TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_poin
 TEST(LogTruncate, concurrent_flush_does_not_mark_later_appends_durable) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
-    world.node.disk_faults.later = 0.7;
+    world.node.disk_faults.deferred = 0.7;
     Offset durable(0);
-    world.tell([&durable](Log& log) -> task<void> {
+    world.run_until_idle([&durable](Log& log) -> task<void> {
       co_await write(log, 11, 1);
-      runtime::Scope meanwhile;
-      meanwhile.spawn([](Log& cut) -> task<void> { EXPECT_TRUE(co_await cut.truncate_to(Offset(4))); }(log));
+      runtime::Scope concurrent;
+      concurrent.spawn([](Log& target) -> task<void> { EXPECT_TRUE(co_await target.truncate_to(Offset(4))); }(log));
       for (int i = 0; i < 5; ++i) {
-        meanwhile.spawn([](Log& flushed) -> task<void> { EXPECT_TRUE(co_await flushed.flush()); }(log));
+        concurrent.spawn([](Log& target) -> task<void> { EXPECT_TRUE(co_await target.flush()); }(log));
         co_await runtime::yield();
       }
       while (log.log_end_offset() != Offset(4)) co_await runtime::yield();
       co_await write(log, 7, 2);
-      co_await meanwhile.join();
+      co_await concurrent.join();
       durable = log.durable_end_offset();
     });
     world.cut_power();
-    EXPECT_EQ(std::ssize(epochs_found(world, Offset(0), false, durable)), durable.value()) << "seed " << seed;
+    EXPECT_EQ(std::ssize(recovered_epochs(world, Offset(0), false, durable)), durable.value()) << "seed " << seed;
   }
 }
 
@@ -183,19 +183,19 @@ TEST(LogTruncate, concurrent_flush_does_not_mark_later_appends_durable) {
 TEST(LogTruncate, log_always_has_segment_during_full_truncation) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
-    world.node.disk_faults.later = 0.7;
-    world.tell([](Log& log) -> task<void> {
+    world.node.disk_faults.deferred = 0.7;
+    world.run_until_idle([](Log& log) -> task<void> {
       co_await write(log, 11, 1);
-      runtime::Scope meanwhile;
-      meanwhile.spawn(
-          [](Log& cut) -> task<void> { EXPECT_TRUE(co_await cut.truncate_fully_and_start_at(Offset(20))); }(log));
+      runtime::Scope concurrent;
+      concurrent.spawn(
+          [](Log& target) -> task<void> { EXPECT_TRUE(co_await target.truncate_fully_and_start_at(Offset(20))); }(log));
       while (log.log_end_offset() != Offset(20)) {
         EXPECT_FALSE(log.segments_between(Offset(0), log.active_base_offset() + 1).empty());
         const auto read = co_await log.read(Offset(5), 1, true, ReadIsolation::log_end);
         if (!read) EXPECT_EQ(read.error().code, protocol::ErrorCode::offset_out_of_range) << read.error().message;
         co_await runtime::yield();
       }
-      co_await meanwhile.join();
+      co_await concurrent.join();
       EXPECT_EQ(log.active_base_offset(), Offset(20));
       EXPECT_FALSE(log.is_offline());
       co_await write(log, 1, 2);

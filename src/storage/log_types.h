@@ -43,7 +43,7 @@ struct LogOptions {
   bool had_clean_shutdown = false;
   // The shutdown was unclean but the machine did not reboot, so all writes are still in the page cache (run_file.h).
   // Only the log tail can be torn, and recovery skips the rest.
-  bool was_only_killed = false;
+  bool crashed_without_reboot = false;
   // A flush failed in the previous run. The page cache may hold data that never reached the disk, so it is rewritten.
   bool had_failed_flush = false;
   // Maintains a segment manifest, and validates at startup the data that Kafka's checksums do not cover (seal.h).
@@ -60,12 +60,12 @@ struct LogOptions {
 // Statistics from loading a log: how much was verified, truncated or corrupt.
 struct LoadReport {
   uint32_t segments = 0;
-  uint32_t segments_recovered = 0;  // read in full because they may be unflushed
-  uint64_t bytes_checked = 0;       // tail bytes verified after a process crash
-  uint32_t segments_rewritten = 0;  // after a failed flush
-  uint64_t bytes_cut = 0;           // a torn tail above the recovery point
-  uint32_t segments_cut = 0;        // whole segments dropped after the torn tail
-  std::vector<std::string> damage;  // corruption below the recovery point, left in place
+  uint32_t segments_recovered = 0;      // read in full because they may be unflushed
+  uint64_t bytes_checked = 0;           // tail bytes verified after a process crash
+  uint32_t segments_rewritten = 0;      // after a failed flush
+  uint64_t bytes_truncated = 0;         // a torn tail above the recovery point
+  uint32_t segments_dropped = 0;        // whole segments dropped after the torn tail
+  std::vector<std::string> corruption;  // corruption below the recovery point, left in place
 };
 
 struct LeaderAppend {
@@ -116,11 +116,11 @@ struct ReadInfo {
   Offset log_end_offset;
 };
 
-struct FoundOffset {
+struct OffsetLookupResult {
   int64_t timestamp_ms = -1;
   Offset offset = no_offset;
   LeaderEpoch leader_epoch = no_leader_epoch;
-  friend bool operator==(const FoundOffset&, const FoundOffset&) = default;
+  friend bool operator==(const OffsetLookupResult&, const OffsetLookupResult&) = default;
 };
 
 // The special timestamps of ListOffsets.

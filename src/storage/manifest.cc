@@ -12,13 +12,13 @@ using runtime::task;
 
 static std::string manifest_path(const LogState& log) { return fmt::format("{}/{}", log.directory(), manifest_file); }
 
-static task<runtime::io_result<>> list_all_except(LogState& log, std::span<const SegmentPtr> unlisted) {
-  std::vector<SegmentFacts> facts;
+static task<runtime::io_result<>> write_manifest_excluding(LogState& log, std::span<const SegmentPtr> unlisted) {
+  std::vector<SegmentSummary> summaries;
   for (const auto& [base, segment] : log.segments)
     if (unlisted.empty() || base < unlisted.front()->base_offset() || base > unlisted.back()->base_offset())
-      facts.push_back(segment->facts());
-  log.listed_aborted = facts.back().aborted;
-  const Bytes text = to_bytes(encode_manifest(facts));
+      summaries.push_back(segment->summary());
+  log.listed_aborted = summaries.back().aborted;
+  const Bytes text = to_bytes(encode_manifest(summaries));
   // Only the manifest distinguishes compaction gaps from gaps caused by a power loss, so it must be durable.
   if (log.config().is_compacted && !MOLDAU_MUTANT("manifest-of-compacted-log-unsynced"))
     co_return co_await runtime::write_file_atomically(log.files(), manifest_path(log), text);
@@ -36,22 +36,22 @@ task<log_result<>> LogState::remove_manifest(const Held&) {
 
 task<> LogState::write_manifest(const Held& held) {
   if (!options.keeps_manifest) co_return;
-  const auto written = co_await list_all_except(*this, {});
+  const auto written = co_await write_manifest_excluding(*this, {});
   if (written) co_return;
-  if (!Error(written.error()).may_pass()) log_warning("{}", written.error().message());
+  if (!Error(written.error()).is_transient()) log_warning("{}", written.error().message());
   (void)co_await remove_manifest(held);  // it is out of date
 }
 
-task<log_result<>> unlist_segments(LogState& log, const runtime::Mutex::Held& held,
-                                   std::span<const SegmentPtr> segments) {
+task<log_result<>> remove_from_manifest(LogState& log, const runtime::Mutex::Guard& held,
+                                        std::span<const SegmentPtr> segments) {
   // A log without gaps can be checked without its manifest.
   const bool is_needed =
       log.options.keeps_manifest && log.config().is_compacted && !MOLDAU_MUTANT("swap-removes-manifest");
-  if (is_needed && co_await list_all_except(log, segments)) co_return log_result<>{};
+  if (is_needed && co_await write_manifest_excluding(log, segments)) co_return log_result<>{};
   co_return co_await log.remove_manifest(held);
 }
 
-task<> list_aborts(LogState& log, const runtime::Mutex::Held& held) {
+task<> record_aborts_in_manifest(LogState& log, const runtime::Mutex::Guard& held) {
   if (log.has_unlisted_aborts() && !MOLDAU_MUTANT("snapshot-passes-unlisted-aborts")) co_await log.write_manifest(held);
 }
 

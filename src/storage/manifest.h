@@ -9,11 +9,11 @@ namespace moldau::storage {
 
 // Call before replacing or deleting these adjacent closed segments, and call LogState::write_manifest() afterwards, so
 // that a crash in between is not mistaken for corruption. Fails only if a manifest that lists them cannot be removed.
-[[nodiscard]] runtime::task<log_result<>> unlist_segments(LogState& log, const runtime::Mutex::Held& held,
-                                                          std::span<const SegmentPtr> segments);
+[[nodiscard]] runtime::task<log_result<>> remove_from_manifest(LogState& log, const runtime::Mutex::Guard& held,
+                                                               std::span<const SegmentPtr> segments);
 
 // Call before writing a producer snapshot. Recovery after a process crash reads no markers below the latest snapshot,
 // so only the manifest can reveal that the transaction index has lost their entries.
-[[nodiscard]] runtime::task<> list_aborts(LogState& log, const runtime::Mutex::Held& held);
+[[nodiscard]] runtime::task<> record_aborts_in_manifest(LogState& log, const runtime::Mutex::Guard& held);
 
 }  // namespace moldau::storage

@@ -23,8 +23,8 @@ class MemoryShard : public runtime::Shard {
   MemoryShard() : runtime::Shard(0) { set_current(this); }
   ~MemoryShard() override { set_current(nullptr); }
   void post(runtime::Job job) override { queue_.push_back(std::move(job)); }
-  void resume_soon(std::coroutine_handle<> waiting) override {
-    queue_.push_back([waiting] { waiting.resume(); });
+  void resume_soon(std::coroutine_handle<> handle) override {
+    queue_.push_back([handle] { handle.resume(); });
   }
   [[nodiscard]] int64_t now_us() const override { return 0; }
   runtime::TimerId call_at(int64_t, runtime::Job) override { MOLDAU_UNREACHABLE("a log has no timers"); }
@@ -79,8 +79,8 @@ class MemoryFileSystem : public runtime::FileSystem {
   std::set<std::string> directories;
   int64_t free_space_bytes = INT64_MAX;  // decreases with each write
   int64_t total_space_bytes = INT64_MAX;
-  int fail_syncs_with = 0;              // an errno value
-  std::function<void()> while_syncing;  // called during each sync
+  int fail_syncs_with = 0;        // an errno value
+  std::function<void()> on_sync;  // called during each sync
   int fail_writes_with = 0;
   std::map<std::string, std::pair<uint64_t, uint64_t>> unreadable;  // by path: reads of [first, second) get EIO
   int renames_left = INT32_MAX;                                     // further renames fail
@@ -107,7 +107,8 @@ class MemoryFileSystem : public runtime::FileSystem {
     } else if (mode == runtime::OpenMode::truncate) {
       found->second->bytes.clear();
     }
-    return runtime::ready(runtime::io_result<runtime::FilePtr>(std::make_shared<Open>(*this, found->second, path)));
+    return runtime::ready(
+        runtime::io_result<runtime::FilePtr>(std::make_shared<MemoryFile>(*this, found->second, path)));
   }
   runtime::task<runtime::io_result<>> rename(std::string from, std::string to) override {
     if (renames_left == 0) return error<void>(EIO, "rename", from);
@@ -170,7 +171,7 @@ class MemoryFileSystem : public runtime::FileSystem {
     using Lock = std::unique_ptr<runtime::FileLock>;
     if (!locks_.insert(path).second) return error<Lock>(EWOULDBLOCK, "lock", path);
     files.try_emplace(path, std::make_shared<Node>());
-    return runtime::ready(runtime::io_result<Lock>(std::make_unique<Locked>(locks_, path)));
+    return runtime::ready(runtime::io_result<Lock>(std::make_unique<MemoryLock>(locks_, path)));
   }
   runtime::task<runtime::io_result<runtime::DiskSpace>> space(std::string) override {
     return runtime::ready(runtime::io_result<runtime::DiskSpace>(
@@ -184,27 +185,27 @@ class MemoryFileSystem : public runtime::FileSystem {
   }
 
  private:
-  struct Locked : runtime::FileLock {
-    Locked(std::set<std::string>& in, std::string path) : locks(in), name(std::move(path)) {}
-    ~Locked() override { locks.erase(name); }
+  struct MemoryLock : runtime::FileLock {
+    MemoryLock(std::set<std::string>& owner, std::string path) : locks(owner), name(std::move(path)) {}
+    ~MemoryLock() override { locks.erase(name); }
     std::set<std::string>& locks;
     std::string name;
   };
 
-  class Open : public runtime::File {
+  class MemoryFile : public runtime::File {
    public:
-    Open(MemoryFileSystem& in, NodePtr node, std::string path)
-        : in_(in), node_(std::move(node)), path_(std::move(path)) {
-      ++in_.descriptors_used;
+    MemoryFile(MemoryFileSystem& owner, NodePtr node, std::string path)
+        : owner_(owner), node_(std::move(node)), path_(std::move(path)) {
+      ++owner_.descriptors_used;
     }
-    ~Open() override { --in_.descriptors_used; }
+    ~MemoryFile() override { --owner_.descriptors_used; }
     [[nodiscard]] const std::string& path() const override { return path_; }
     runtime::task<runtime::io_result<size_t>> read_at(uint64_t position, MutableByteView into) override {
-      return runtime::ready(read_waiting(position, into));
+      return runtime::ready(read_blocking(position, into));
     }
-    runtime::io_result<size_t> read_waiting(uint64_t position, MutableByteView into) override {
-      if (const auto bad = in_.unreadable.find(path_);
-          bad != in_.unreadable.end() && position < bad->second.second && position + into.size() > bad->second.first)
+    runtime::io_result<size_t> read_blocking(uint64_t position, MutableByteView into) override {
+      if (const auto bad = owner_.unreadable.find(path_);
+          bad != owner_.unreadable.end() && position < bad->second.second && position + into.size() > bad->second.first)
         return fail(runtime::IoError{EIO, "read", path_});
       const size_t size = position < node_->bytes.size() ? std::min(into.size(), node_->bytes.size() - position) : 0;
       if (size > 0) std::memcpy(into.data(), node_->bytes.data() + position, size);
@@ -213,19 +214,19 @@ class MemoryFileSystem : public runtime::FileSystem {
     runtime::task<runtime::io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) override {
       return runtime::ready(write_now(position, parts));
     }
-    runtime::io_result<> write_waiting(uint64_t position, ByteView bytes) override {
+    runtime::io_result<> write_blocking(uint64_t position, ByteView bytes) override {
       return write_now(position, {&bytes, 1});
     }
     runtime::task<runtime::io_result<>> sync() override {
-      ++in_.syncs;
-      in_.synced.insert(path_);
-      if (in_.while_syncing) in_.while_syncing();
-      if (in_.fail_syncs_with != 0) return error<void>(in_.fail_syncs_with, "fdatasync", path_);
+      ++owner_.syncs;
+      owner_.synced.insert(path_);
+      if (owner_.on_sync) owner_.on_sync();
+      if (owner_.fail_syncs_with != 0) return error<void>(owner_.fail_syncs_with, "fdatasync", path_);
       return done();
     }
     runtime::task<runtime::io_result<>> sync_file_system() override {
-      ++in_.file_system_syncs;
-      if (in_.fail_syncs_with != 0) return error<void>(in_.fail_syncs_with, "syncfs", path_);
+      ++owner_.file_system_syncs;
+      if (owner_.fail_syncs_with != 0) return error<void>(owner_.fail_syncs_with, "syncfs", path_);
       return done();
     }
     runtime::task<runtime::io_result<>> truncate(uint64_t size_bytes) override {
@@ -238,23 +239,23 @@ class MemoryFileSystem : public runtime::FileSystem {
 
    private:
     runtime::io_result<> write_now(uint64_t position, std::span<const ByteView> parts) {
-      ++in_.writes;
-      if (in_.fail_writes_with != 0) return fail(runtime::IoError{in_.fail_writes_with, "write", path_});
+      ++owner_.writes;
+      if (owner_.fail_writes_with != 0) return fail(runtime::IoError{owner_.fail_writes_with, "write", path_});
       for (const ByteView part : parts) {
         size_t size = part.size();
         // Like a real disk, write the part that fits.
-        if (static_cast<int64_t>(size) > in_.free_space_bytes) size = static_cast<size_t>(in_.free_space_bytes);
-        in_.free_space_bytes -= static_cast<int64_t>(size);
+        if (static_cast<int64_t>(size) > owner_.free_space_bytes) size = static_cast<size_t>(owner_.free_space_bytes);
+        owner_.free_space_bytes -= static_cast<int64_t>(size);
         if (node_->bytes.size() < position + size) node_->bytes.resize(position + size);
         if (size > 0) std::memcpy(node_->bytes.data() + position, part.data(), size);
-        node_->modified_ms = in_.clock_ms;
+        node_->modified_ms = owner_.clock_ms;
         position += size;
         if (size < part.size()) return fail(runtime::IoError{ENOSPC, "write", path_});
       }
       return {};
     }
 
-    MemoryFileSystem& in_;
+    MemoryFileSystem& owner_;
     NodePtr node_;
     std::string path_;
   };
@@ -295,14 +296,14 @@ class MemoryEnvironment : public runtime::Environment {
   }
   // Off-shard work runs immediately or, if this is set, waits for finish_off_shard_work().
   bool holds_off_shard_work = false;
-  int off_shard_works = 0;
+  int off_shard_job_count = 0;
   void finish_off_shard_work() {
     holds_off_shard_work = false;
     off_shard_released_.notify_all();
     shard_.drain();
   }
   runtime::task<void> run_off_shard(runtime::Job work) override {
-    ++off_shard_works;
+    ++off_shard_job_count;
     while (holds_off_shard_work) co_await off_shard_released_.wait();
     work();
   }

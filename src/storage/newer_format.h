@@ -10,9 +10,9 @@
 
 namespace moldau::storage {
 
-inline constexpr int8_t newest_magic = 2;
+inline constexpr int8_t max_supported_magic = 2;
 // The magic value changes about once a decade, so anything higher is treated as garbage left by a power loss.
-inline constexpr int8_t newest_credible_magic = 9;
+inline constexpr int8_t max_plausible_magic = 9;
 
 struct NewerBatch {
   uint64_t position = 0;
@@ -21,8 +21,8 @@ struct NewerBatch {
 };
 
 // Returns a fragment for error messages: "magic 3 (...)".
-[[nodiscard]] std::string about_newer_magic(int8_t magic);
-[[nodiscard]] std::string about_newer_batch(std::string_view file, const NewerBatch& batch);
+[[nodiscard]] std::string describe_newer_magic(int8_t magic);
+[[nodiscard]] std::string describe_newer_batch(std::string_view file, const NewerBatch& batch);
 // Returns an error that explains why the log in `file` cannot be opened and what to do about it.
 [[nodiscard]] Error newer_format_error(std::string_view file, const NewerBatch& batch);
 

@@ -34,26 +34,28 @@ void write(LogWorld& world, const Bytes& more) {
   add(world.environment.disk.bytes_of(world.path(log_name)), more);
 }
 
-enum class Stop : uint8_t { clean, killed, power_cut, power_cut_after_flush };
+enum class ShutdownKind : uint8_t { clean, killed, power_loss, power_loss_after_flush };
 
-log_result<std::unique_ptr<Log>> reopen(LogWorld& world, Stop stop) {
+log_result<std::unique_ptr<Log>> reopen(LogWorld& world, ShutdownKind shutdown) {
   LogOptions options = world.options();
-  options.had_clean_shutdown = stop == Stop::clean;
-  options.was_only_killed = stop == Stop::killed;
-  options.recovery_point = stop == Stop::power_cut_after_flush || stop == Stop::clean ? Offset(11) : Offset(4);
+  options.had_clean_shutdown = shutdown == ShutdownKind::clean;
+  options.crashed_without_reboot = shutdown == ShutdownKind::killed;
+  options.recovery_point =
+      shutdown == ShutdownKind::power_loss_after_flush || shutdown == ShutdownKind::clean ? Offset(11) : Offset(4);
   world.report = {};
   return now(Log::open(std::move(options), &world.report));
 }
 
-class NewerFormat : public testing::TestWithParam<Stop> {};
+class NewerFormat : public testing::TestWithParam<ShutdownKind> {};
 INSTANTIATE_TEST_SUITE_P(AfterAnyShutdown, NewerFormat,
-                         testing::Values(Stop::clean, Stop::killed, Stop::power_cut, Stop::power_cut_after_flush));
+                         testing::Values(ShutdownKind::clean, ShutdownKind::killed, ShutdownKind::power_loss,
+                                         ShutdownKind::power_loss_after_flush));
 
 TEST_P(NewerFormat, fails_open_without_truncating_log) {
   LogWorld world;
   write(world, newer_batch(Offset(8)));
-  const Bytes whole = world.environment.disk.bytes_of(world.path(log_name));
-  const size_t position = whole.size() - newer_batch(Offset(8)).size();
+  const Bytes original = world.environment.disk.bytes_of(world.path(log_name));
+  const size_t position = original.size() - newer_batch(Offset(8)).size();
   for (int i = 0; i < 2; ++i) {
     const auto opened = reopen(world, GetParam());
     ASSERT_FALSE(opened);
@@ -62,7 +64,7 @@ TEST_P(NewerFormat, fails_open_without_truncating_log) {
     EXPECT_THAT(opened.error().message,
                 AllOf(HasSubstr(world.path(log_name)), HasSubstr(fmt::format("position {}", position)),
                       HasSubstr("magic 3"), HasSubstr("Start the release that wrote it")));
-    EXPECT_EQ(world.environment.disk.bytes_of(world.path(log_name)), whole);
+    EXPECT_EQ(world.environment.disk.bytes_of(world.path(log_name)), original);
     EXPECT_FALSE(world.health->is_offline());
   }
   // Once the batch is removed, the log opens with all its records.
@@ -80,11 +82,11 @@ TEST_P(NewerFormat, is_reported_when_followed_by_known_format) {
   protocol::patch_base_offset(known, Offset(11));
   add(more, known);
   write(world, more);
-  const Bytes whole = world.environment.disk.bytes_of(world.path(log_name));
+  const Bytes original = world.environment.disk.bytes_of(world.path(log_name));
   const auto opened = reopen(world, GetParam());
   ASSERT_FALSE(opened);
   EXPECT_THAT(opened.error().message, HasSubstr("magic 7"));
-  EXPECT_EQ(world.environment.disk.bytes_of(world.path(log_name)), whole);
+  EXPECT_EQ(world.environment.disk.bytes_of(world.path(log_name)), original);
 }
 
 // Garbage left by a power loss can have any magic value, but it is incomplete or otherwise implausible.
@@ -105,7 +107,7 @@ TEST_P(NewerFormat, torn_tail_is_not_mistaken_for_newer_format) {
 TEST(NewerFormatInMetadataLog, fails_startup_without_suggesting_truncation) {
   LogWorld world;
   write(world, newer_batch(Offset(8)));
-  const auto checked = now(check_for_damage(world.environment.disk, "/data/t-0"));
+  const auto checked = now(check_for_corruption(world.environment.disk, "/data/t-0"));
   ASSERT_FALSE(checked);
   EXPECT_THAT(checked.error().message,
               AllOf(HasSubstr(world.path(log_name)), HasSubstr("magic 3"), Not(HasSubstr("truncate"))));

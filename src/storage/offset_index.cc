@@ -33,20 +33,20 @@ task<io_result<bool>> OffsetIndex::load(std::string path) {
   }
   if (file_.is_loaded()) co_return true;
   last_offset_ = last.offset;
-  file_.note_loaded();
-  co_return !file_.is_ragged() && last.offset > base_offset_ - 1 && (count <= 1 || last.offset > base_offset_);
+  file_.mark_loaded();
+  co_return !file_.has_partial_entry() && last.offset > base_offset_ - 1 && (count <= 1 || last.offset > base_offset_);
 }
 
 // Position 0 marks unused space, because the first entry is added only after index.interval.bytes.
-task<io_result<>> OffsetIndex::load_after_kill(std::string path) {
+task<io_result<>> OffsetIndex::load_after_crash(std::string path) {
   MOLDAU_CO_CHECK(co_await file_.load(path));
   MOLDAU_CO_TRY(const uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
                   return load_be<uint32_t>(at + 4) == 0;
                 }));
-  file_.keep_written(kept);
+  file_.set_entry_count(kept);
   MOLDAU_CO_TRY(const OffsetPosition last, co_await last_entry(std::move(path)));
   last_offset_ = last.offset;
-  file_.note_loaded();
+  file_.mark_loaded();
   co_return io_result<>{};
 }
 

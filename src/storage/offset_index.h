@@ -34,7 +34,7 @@ class OffsetIndex {
   // Loads the entry count and the last entry. Returns false if the file fails the sanity check.
   runtime::task<runtime::io_result<bool>> load(std::string path);
   // Like load(), but after a process crash: ignores the preallocated zeros at the end of the file.
-  runtime::task<runtime::io_result<>> load_after_kill(std::string path);
+  runtime::task<runtime::io_result<>> load_after_crash(std::string path);
   void start_empty();
   // (base, 0) when the index is empty.
   runtime::task<runtime::io_result<OffsetPosition>> last_entry(std::string path);

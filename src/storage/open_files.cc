@@ -13,50 +13,50 @@ using runtime::task;
 OpenFiles::OpenFiles(runtime::FileSystem& files, size_t limit) : files_(files) {
   MOLDAU_ASSERT_MSG(limit >= 4, "one segment needs its log and three indexes");
   const size_t indexes = std::max<size_t>(limit / 8, 1);
-  of_[static_cast<size_t>(FileUse::index)].limit = indexes;
-  of_[static_cast<size_t>(FileUse::records)].limit = limit - indexes;
+  lists_[static_cast<size_t>(FileUse::index)].limit = indexes;
+  lists_[static_cast<size_t>(FileUse::records)].limit = limit - indexes;
 }
 
 OpenFiles::~OpenFiles() { MOLDAU_ASSERT_MSG(open_count() == 0, "a log outlived its file cache"); }
 
-OpenFiles::Recent& OpenFiles::recent(const CachedFile& slot) { return of_[static_cast<size_t>(slot.use_)]; }
+OpenFiles::LruList& OpenFiles::lru_list(const CachedFile& slot) { return lists_[static_cast<size_t>(slot.use_)]; }
 
 void OpenFiles::insert(CachedFile& slot) {
-  Recent& of = recent(slot);
-  slot.older_ = of.newest;
+  LruList& list = lru_list(slot);
+  slot.older_ = list.newest;
   slot.newer_ = nullptr;
-  if (of.newest != nullptr) of.newest->newer_ = &slot;
-  of.newest = &slot;
-  if (of.oldest == nullptr) of.oldest = &slot;
-  ++of.count;
-  while (of.count > of.limit) of.oldest->close();
+  if (list.newest != nullptr) list.newest->newer_ = &slot;
+  list.newest = &slot;
+  if (list.oldest == nullptr) list.oldest = &slot;
+  ++list.count;
+  while (list.count > list.limit) list.oldest->close();
 }
 
 void OpenFiles::remove(CachedFile& slot) {
-  Recent& of = recent(slot);
-  MOLDAU_ASSERT(of.count > 0);
-  (slot.newer_ != nullptr ? slot.newer_->older_ : of.newest) = slot.older_;
-  (slot.older_ != nullptr ? slot.older_->newer_ : of.oldest) = slot.newer_;
+  LruList& list = lru_list(slot);
+  MOLDAU_ASSERT(list.count > 0);
+  (slot.newer_ != nullptr ? slot.newer_->older_ : list.newest) = slot.older_;
+  (slot.older_ != nullptr ? slot.older_->newer_ : list.oldest) = slot.newer_;
   slot.newer_ = slot.older_ = nullptr;
-  --of.count;
+  --list.count;
 }
 
 void OpenFiles::touch(CachedFile& slot) {
-  if (recent(slot).newest == &slot) return;
+  if (lru_list(slot).newest == &slot) return;
   remove(slot);
   insert(slot);
 }
 
 bool OpenFiles::close_idle() {
   const size_t before = open_count();
-  for (Recent& of : of_)
-    for (size_t left = (of.count + 1) / 2; left > 0; --left) of.oldest->close();
+  for (LruList& list : lists_)
+    for (size_t left = (list.count + 1) / 2; left > 0; --left) list.oldest->close();
   return before > 0;
 }
 
 task<io_result<FilePtr>> OpenFiles::open(std::string path, runtime::OpenMode mode) {
   auto opened = co_await files_.open(path, mode);
-  while (!opened && opened.error().is_shortage() && close_idle()) opened = co_await files_.open(path, mode);
+  while (!opened && opened.error().is_resource_exhausted() && close_idle()) opened = co_await files_.open(path, mode);
   co_return opened;
 }
 
@@ -70,15 +70,15 @@ task<io_result<FilePtr>> CachedFile::open(std::string path, runtime::OpenMode mo
 }
 
 void CachedFile::keep_open() {
-  if (file_ == nullptr || is_kept_) return;
+  if (file_ == nullptr || is_pinned_) return;
   cache_->remove(*this);
-  is_kept_ = true;
+  is_pinned_ = true;
 }
 
 void CachedFile::close() {
   if (file_ == nullptr) return;
-  if (!is_kept_) cache_->remove(*this);
-  is_kept_ = false;
+  if (!is_pinned_) cache_->remove(*this);
+  is_pinned_ = false;
   file_.reset();
 }
 

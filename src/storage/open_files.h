@@ -29,8 +29,8 @@ class OpenFiles {
   ~OpenFiles();
 
   [[nodiscard]] runtime::FileSystem& files() { return files_; }
-  [[nodiscard]] size_t open_count() const { return of_[0].count + of_[1].count; }
-  [[nodiscard]] size_t open_count(FileUse use) const { return of_[static_cast<size_t>(use)].count; }
+  [[nodiscard]] size_t open_count() const { return lists_[0].count + lists_[1].count; }
+  [[nodiscard]] size_t open_count(FileUse use) const { return lists_[static_cast<size_t>(use)].count; }
 
   // Opens an uncached file. Like FileSystem::open, but evicts cached files if the process is out of descriptors.
   runtime::task<runtime::io_result<runtime::FilePtr>> open(std::string path, runtime::OpenMode mode);
@@ -38,14 +38,14 @@ class OpenFiles {
  private:
   friend CachedFile;
   // The open slots of one FileUse, linked from most to least recently used.
-  struct Recent {
+  struct LruList {
     size_t limit = 0;
     size_t count = 0;
     CachedFile* newest = nullptr;
     CachedFile* oldest = nullptr;
   };
 
-  Recent& recent(const CachedFile& slot);
+  LruList& lru_list(const CachedFile& slot);
   void touch(CachedFile& slot);
   void insert(CachedFile& slot);
   void remove(CachedFile& slot);
@@ -53,7 +53,7 @@ class OpenFiles {
   bool close_idle();
 
   runtime::FileSystem& files_;
-  Recent of_[2];  // by FileUse
+  LruList lists_[2];  // by FileUse
 };
 
 class CachedFile {
@@ -65,7 +65,7 @@ class CachedFile {
 
   // Returns null if the file is not currently open.
   [[nodiscard]] runtime::FilePtr if_open() {
-    if (file_ != nullptr && !is_kept_) cache_->touch(*this);
+    if (file_ != nullptr && !is_pinned_) cache_->touch(*this);
     return file_;
   }
   // Opens and caches the file at `path`, possibly evicting another. If two tasks open it concurrently, only one handle
@@ -84,7 +84,7 @@ class CachedFile {
   OpenFiles* cache_;
   runtime::FilePtr file_;
   FileUse use_;
-  bool is_kept_ = false;
+  bool is_pinned_ = false;
   CachedFile* newer_ = nullptr;
   CachedFile* older_ = nullptr;
 };

@@ -20,9 +20,9 @@ std::optional<EndTransactionMarker> read_marker(ByteView batch, int64_t* timesta
   return EndTransactionMarker{type == commit_type, load_be<int32_t>(value->data() + 2)};
 }
 
-log_result<std::optional<CompletedTransaction>> feed_producer(ProducerAppend& producer,
-                                                              const protocol::RecordBatchHeader& batch, ByteView bytes,
-                                                              int transaction_version) {
+log_result<std::optional<CompletedTransaction>> apply_producer_batch(ProducerAppend& producer,
+                                                                     const protocol::RecordBatchHeader& batch,
+                                                                     ByteView bytes, int transaction_version) {
   if (!batch.is_control()) {
     MOLDAU_CHECK(producer.append_data(batch.producer_epoch, batch.base_sequence, batch.last_sequence(),
                                       batch.max_timestamp_ms, batch.base_offset, batch.last_offset(),

@@ -17,9 +17,9 @@ struct PreparedAppend {
 
   ByteView bytes;
   Bytes rewritten;  // backs `bytes` if the batch was re-encoded
-  protocol::RecordBatchHeader single;
-  std::vector<protocol::RecordBatchHeader> several;
-  std::span<const protocol::RecordBatchHeader> batches;  // `single` or `several`
+  protocol::RecordBatchHeader single_header;
+  std::vector<protocol::RecordBatchHeader> headers;
+  std::span<const protocol::RecordBatchHeader> batches;  // `single_header` or `headers`
 
   LeaderEpoch leader_epoch = no_leader_epoch;  // epoch of the appending leader, or of the leader being replicated
   Offset first_offset = no_offset;
@@ -30,7 +30,7 @@ struct PreparedAppend {
   // Set by producer state validation.
   std::vector<ProducerAppend> producers;
   std::vector<CompletedTransaction> completed;
-  std::optional<ProducedBatch> duplicate_of;
+  std::optional<BatchMetadata> duplicate_of;
 };
 
 // Returns the transaction marker in a control batch, or null if its first record is not one.
@@ -38,8 +38,7 @@ struct PreparedAppend {
 
 // Applies one batch to its producer's pending state. `bytes` is the encoded batch. Returns the transaction that it
 // completes, if any.
-[[nodiscard]] log_result<std::optional<CompletedTransaction>> feed_producer(ProducerAppend& producer,
-                                                                            const protocol::RecordBatchHeader& batch,
-                                                                            ByteView bytes, int transaction_version);
+[[nodiscard]] log_result<std::optional<CompletedTransaction>> apply_producer_batch(
+    ProducerAppend& producer, const protocol::RecordBatchHeader& batch, ByteView bytes, int transaction_version);
 
 }  // namespace moldau::storage

@@ -8,41 +8,42 @@ namespace moldau::storage {
 
 using protocol::ErrorCode;
 
-int32_t sequence_plus(int32_t sequence, int32_t count) {
+int32_t increment_sequence(int32_t sequence, int32_t count) {
   return static_cast<int32_t>((int64_t{sequence} + count) & INT32_MAX);
 }
 
-int32_t sequence_minus(int32_t sequence, int32_t count) {
+int32_t decrement_sequence(int32_t sequence, int32_t count) {
   if (sequence >= count) return sequence - count;
   return static_cast<int32_t>(int64_t{INT32_MAX} - (int64_t{count} - sequence) + 1);
 }
 
-void ProducerEntry::set_epoch(ProducerEpoch to) {
-  if (epoch == to) return;
+void ProducerEntry::set_epoch(ProducerEpoch new_epoch) {
+  if (epoch == new_epoch) return;
   batch_count = 0;
-  epoch = to;
+  epoch = new_epoch;
 }
 
 // Sequence numbers wrap around, so anything up to half the range ahead counts as later.
-static bool follows(const ProducedBatch& later, const ProducedBatch& earlier) {
-  const int32_t ahead = sequence_minus(later.first_sequence(), earlier.last_sequence);
+static bool follows(const BatchMetadata& later, const BatchMetadata& earlier) {
+  const int32_t ahead = decrement_sequence(later.first_sequence(), earlier.last_sequence);
   return ahead > 0 && ahead <= INT32_MAX / 2;
 }
 
-void ProducerEntry::add_batch(const ProducedBatch& batch) {
+void ProducerEntry::add_batch(const BatchMetadata& batch) {
   // A producer that the leader had expired can restart its sequence within the same epoch, which shows up during log
   // replay. Drop its earlier batches. Otherwise new batches would match them as duplicates, and be acknowledged but
   // lost.
   if (has_batches() && !follows(batch, last_batch())) batch_count = 0;
-  if (batch_count == batches_kept) {
+  if (batch_count == max_cached_batches) {
     std::copy(batches.begin() + 1, batches.end(), batches.begin());
     --batch_count;
   }
   batches[batch_count++] = batch;
 }
 
-const ProducedBatch* ProducerEntry::find(ProducerEpoch of, int32_t first_sequence, int32_t last_sequence) const {
-  if (of != epoch) return nullptr;
+const BatchMetadata* ProducerEntry::find(ProducerEpoch batch_epoch, int32_t first_sequence,
+                                         int32_t last_sequence) const {
+  if (batch_epoch != epoch) return nullptr;
   for (size_t i = 0; i < batch_count; ++i)
     if (batches[i].last_sequence == last_sequence && batches[i].first_sequence() == first_sequence) return &batches[i];
   return nullptr;
@@ -51,9 +52,9 @@ const ProducedBatch* ProducerEntry::find(ProducerEpoch of, int32_t first_sequenc
 log_result<> ProducerAppend::check_epoch(ProducerEpoch epoch, Offset offset, int transaction_version) const {
   // Transaction version 2 bumps the epoch with every marker, so a marker without a bump is a late one from an earlier
   // transaction (KIP-1228).
-  const bool must_rise = transaction_version >= 2 && updated.transaction_first_offset != no_offset &&
-                         !MOLDAU_MUTANT("marker-with-equal-epoch-taken");
-  const bool is_stale = must_rise ? epoch <= updated.epoch : epoch < updated.epoch;
+  const bool requires_bump = transaction_version >= 2 && updated.transaction_first_offset != no_offset &&
+                             !MOLDAU_MUTANT("marker-with-equal-epoch-taken");
+  const bool is_stale = requires_bump ? epoch <= updated.epoch : epoch < updated.epoch;
   if (!is_stale) return {};
   // The leader has already accepted this batch. Rejecting it here would stall replication or recovery.
   if (origin == AppendOrigin::replication) {
@@ -62,7 +63,7 @@ log_result<> ProducerAppend::check_epoch(ProducerEpoch epoch, Offset offset, int
   }
   return fail(Error{ErrorCode::invalid_producer_epoch,
                     fmt::format("invalid producer epoch for producer {} at offset {}: {} is {} the last seen epoch {}",
-                                producer_id, offset, epoch, must_rise ? "not above" : "below", updated.epoch)});
+                                producer_id, offset, epoch, requires_bump ? "not above" : "below", updated.epoch)});
 }
 
 log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_sequence, Offset offset) const {

@@ -19,23 +19,23 @@ namespace moldau::storage {
 inline constexpr int32_t no_sequence = -1;
 
 // Sequence numbers run from 0 to 2^31-1, then wrap around to 0.
-[[nodiscard]] int32_t sequence_plus(int32_t sequence, int32_t count);
-[[nodiscard]] int32_t sequence_minus(int32_t sequence, int32_t count);
+[[nodiscard]] int32_t increment_sequence(int32_t sequence, int32_t count);
+[[nodiscard]] int32_t decrement_sequence(int32_t sequence, int32_t count);
 
-struct ProducedBatch {
+struct BatchMetadata {
   int32_t last_sequence = no_sequence;
   int32_t offset_delta = 0;  // last offset minus first offset
   Offset last_offset = no_offset;
   int64_t timestamp_ms = -1;
 
-  [[nodiscard]] int32_t first_sequence() const { return sequence_minus(last_sequence, offset_delta); }
+  [[nodiscard]] int32_t first_sequence() const { return decrement_sequence(last_sequence, offset_delta); }
   [[nodiscard]] Offset first_offset() const { return last_offset - offset_delta; }
-  friend bool operator==(const ProducedBatch&, const ProducedBatch&) = default;
+  friend bool operator==(const BatchMetadata&, const BatchMetadata&) = default;
 };
 
 struct ProducerEntry {
   // Matches the limit on max.in.flight.requests.per.connection for idempotent producers.
-  static constexpr size_t batches_kept = 5;
+  static constexpr size_t max_cached_batches = 5;
 
   ProducerEpoch epoch = no_producer_epoch;
   int32_t coordinator_epoch = -1;
@@ -43,20 +43,21 @@ struct ProducerEntry {
   int64_t last_seen_ms = -1;                    // last append time (record timestamps may be older); not persisted
   Offset transaction_first_offset = no_offset;  // no_offset: no open transaction
   uint8_t batch_count = 0;
-  bool is_recalled = false;                           // the log was searched for earlier batches; not persisted
-  std::array<ProducedBatch, batches_kept> batches{};  // oldest first
-  uint64_t inserted = 0;                              // assigned by ProducerState; orders snapshot entries
+  bool is_reloaded = false;                                 // the log was searched for earlier batches; not persisted
+  std::array<BatchMetadata, max_cached_batches> batches{};  // oldest first
+  uint64_t insertion_order = 0;                             // assigned by ProducerState; orders snapshot entries
 
   [[nodiscard]] bool has_batches() const { return batch_count > 0; }
-  [[nodiscard]] const ProducedBatch& last_batch() const { return batches[batch_count - 1U]; }
+  [[nodiscard]] const BatchMetadata& last_batch() const { return batches[batch_count - 1U]; }
   [[nodiscard]] int32_t last_sequence() const { return has_batches() ? last_batch().last_sequence : no_sequence; }
   [[nodiscard]] Offset last_data_offset() const { return has_batches() ? last_batch().last_offset : no_offset; }
   [[nodiscard]] int32_t last_offset_delta() const { return has_batches() ? last_batch().offset_delta : 0; }
 
   // Changing the epoch clears the cached batches, because sequence numbers restart at 0.
-  void set_epoch(ProducerEpoch to);
-  void add_batch(const ProducedBatch& batch);
-  [[nodiscard]] const ProducedBatch* find(ProducerEpoch of, int32_t first_sequence, int32_t last_sequence) const;
+  void set_epoch(ProducerEpoch new_epoch);
+  void add_batch(const BatchMetadata& batch);
+  [[nodiscard]] const BatchMetadata* find(ProducerEpoch batch_epoch, int32_t first_sequence,
+                                          int32_t last_sequence) const;
 };
 
 using protocol::AppendOrigin;
@@ -74,7 +75,7 @@ struct CompletedTransaction {
 };
 
 // Verification state of a producer that is about to start a transaction on this partition (KIP-890).
-struct Verification {
+struct VerificationState {
   uint64_t guard = 0;
   int64_t started_ms = 0;
   int32_t lowest_sequence = 0;
@@ -88,7 +89,7 @@ struct ProducerAppend {
   AppendOrigin origin = AppendOrigin::client;
   ProducerEntry current;  // before the append
   ProducerEntry updated;  // with this append's batches only
-  std::optional<Verification> verification;
+  std::optional<VerificationState> verification;
   std::vector<Offset> started_transactions;
 
   // Validates and applies one data batch. Fails with out_of_order_sequence_number, invalid_producer_epoch or

@@ -19,7 +19,7 @@ struct SnapshotProducer;
 
 class ProducerHistory : public ProducerState {
  public:
-  using Held = runtime::Mutex::Held;
+  using Held = runtime::Mutex::Guard;
 
   // Both arguments are owned by the log and must outlive this object.
   ProducerHistory(const LogOptions& options, const SegmentMap& segments)
@@ -32,44 +32,44 @@ class ProducerHistory : public ProducerState {
   // The most recently written or loaded snapshot, for the seal.
   [[nodiscard]] SnapshotDigest newest_snapshot() const { return newest_snapshot_; }
   // Registers a snapshot file found at startup. Call in ascending offset order.
-  void found_snapshot(Offset offset) { snapshots_.push_back(offset); }
+  void register_snapshot(Offset offset) { snapshots_.push_back(offset); }
   // Snapshots the current state, unless the latest snapshot is up to date.
   runtime::task<log_result<>> write_snapshot(const Held& held, bool sync);
   // Writes an interim (mid-segment) snapshot, so that recovery after a process crash need not replay the whole segment.
   // Errors are logged.
-  runtime::task<> write_passing_snapshot(const Held& held);
+  runtime::task<> write_interim_snapshot(const Held& held);
   runtime::task<log_result<>> remove_snapshot(const Held& held, Offset offset);
   // Renames the snapshots at the segments' base offsets to `.deleted`, and returns their new paths.
   runtime::task<log_result<std::vector<std::string>>> delete_snapshots_of(const Held& held,
                                                                           const std::vector<SegmentPtr>& segments);
   // Makes the producer state durable before the records below `first_kept` are deleted, so that duplicates of those
   // records are still detected after a power loss.
-  runtime::task<log_result<>> keep_producers(const Held& held, Offset first_kept);
+  runtime::task<log_result<>> persist_before_deletion(const Held& held, Offset first_kept);
 
   // Call after load_snapshot(). Marks the snapshot as interim unless it is at a segment base offset.
-  void note_passing_snapshot() {
-    if (!segments_.contains(last_snapshot_)) passing_snapshot_ = last_snapshot_;
+  void mark_snapshot_interim() {
+    if (!segments_.contains(last_snapshot_)) interim_snapshot_ = last_snapshot_;
   }
   // Adds the bytes that replaying this batch after a process crash would read.
-  void note_replay_cost(const protocol::RecordBatchHeader& batch);
-  [[nodiscard]] bool is_far_from_snapshot() const;
+  void add_replay_cost(const protocol::RecordBatchHeader& batch);
+  [[nodiscard]] bool is_snapshot_due() const;
 
   // --- rebuilding ---
   // Loads the latest readable snapshot and deletes unreadable ones. If there is none, the state starts at `first`.
   runtime::task<log_result<>> load_snapshot(const Held& held, Offset first);
   // Rebuilds the state for the log end offset `end`. On corrupt_message, the state is reliable only up to end_offset().
-  runtime::task<log_result<>> rebuild(const Held& held, Offset end, bool after_clean_stop);
+  runtime::task<log_result<>> rebuild(const Held& held, Offset end, bool after_clean_shutdown);
   // Replays the segment's batches in [from, end). If `indexes_aborted` is set, also updates its transaction index.
   runtime::task<log_result<>> replay(const Held& held, SegmentPtr segment, Offset from, Offset end,
-                                     bool notes_aborted = false);
+                                     bool indexes_aborted = false);
 
   // --- log events ---
   // The log start offset has advanced to `offset`.
-  void forget_below(const Held& held, Offset offset);
+  void advance_log_start(const Held& held, Offset offset);
   // The log was truncated fully and restarts at `offset`. Drops all producers and snapshots.
-  runtime::task<log_result<>> begin_anew(const Held& held, Offset offset);
+  runtime::task<log_result<>> truncate_fully_and_start_at(const Held& held, Offset offset);
   // Copies the state from another log that has the same records up to `end`, and snapshots it.
-  runtime::task<log_result<>> take(const Held& held, const ProducerState& other, Offset end);
+  runtime::task<log_result<>> copy_from(const Held& held, const ProducerState& other, Offset end);
 
  private:
   [[nodiscard]] std::string snapshot_path(Offset offset) const {
@@ -77,10 +77,10 @@ class ProducerHistory : public ProducerState {
   }
   [[nodiscard]] runtime::FileSystem& files() const { return options_.environment->files(); }
   // Returns false if there was no snapshot at `offset`.
-  bool forget_snapshot(Offset offset);
+  bool unregister_snapshot(Offset offset);
   runtime::task<log_result<>> end_cleaned_transaction(ProducerEntry& entry);
   runtime::task<log_result<>> reload(const Held& held, Offset first, Offset end);
-  void load_gone_before(Offset first, ByteView snapshot);
+  void load_producers_below(Offset first, ByteView snapshot);
 
   const LogOptions& options_;
   const SegmentMap& segments_;
@@ -88,7 +88,7 @@ class ProducerHistory : public ProducerState {
   Offset last_snapshot_{0};
   SnapshotDigest newest_snapshot_;
   bool has_loaded_ = false;                  // the seal applies only to the first load
-  Offset passing_snapshot_ = no_offset;      // mid-segment snapshot; deleted when the next one is written
+  Offset interim_snapshot_ = no_offset;      // mid-segment snapshot; deleted when the next one is written
   uint64_t replay_cost_since_snapshot_ = 0;  // bytes that a replay would read
 };
 

@@ -15,7 +15,7 @@ struct HistoryWorld {
   LogOptions options;
   SegmentMap segments;
   runtime::Mutex mutex;
-  runtime::Mutex::Held held = now(mutex.lock());
+  runtime::Mutex::Guard held = now(mutex.lock());
 
   HistoryWorld() {
     options.environment = &environment;
@@ -46,7 +46,7 @@ TEST(ProducerHistory, snapshot_restores_state_at_startup) {
   ASSERT_TRUE(now(before.write_snapshot(world.held, true)));
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000001.snapshot"});
   ProducerHistory after(world.options, world.segments);
-  after.found_snapshot(Offset(1));
+  after.register_snapshot(Offset(1));
   ASSERT_TRUE(now(after.load_snapshot(world.held, Offset(0))));
   EXPECT_NE(after.find(ProducerId(7)), nullptr);
   EXPECT_EQ(after.end_offset(), Offset(1));
@@ -61,8 +61,8 @@ TEST(ProducerHistory, unreadable_snapshot_falls_back_to_previous_one) {
   }
   world.environment.disk.bytes_of("/data/t-0/00000000000000000002.snapshot").back() ^= std::byte{1};
   ProducerHistory after(world.options, world.segments);
-  after.found_snapshot(Offset(1));
-  after.found_snapshot(Offset(2));
+  after.register_snapshot(Offset(1));
+  after.register_snapshot(Offset(2));
   ASSERT_TRUE(now(after.load_snapshot(world.held, Offset(0))));
   EXPECT_NE(after.find(ProducerId(7)), nullptr);
   EXPECT_EQ(after.find(ProducerId(8)), nullptr);
@@ -74,7 +74,7 @@ TEST(ProducerHistory, interim_snapshot_is_deleted_when_next_is_written) {
   ProducerHistory history(world.options, world.segments);
   for (const int64_t producer : {7, 8}) {
     produce(history, producer);
-    now(history.write_passing_snapshot(world.held));
+    now(history.write_interim_snapshot(world.held));
   }
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000002.snapshot"});
 }
@@ -84,7 +84,7 @@ TEST(ProducerHistory, full_truncation_drops_producers_and_snapshots) {
   ProducerHistory history(world.options, world.segments);
   produce(history, 7);
   ASSERT_TRUE(now(history.write_snapshot(world.held, true)));
-  ASSERT_TRUE(now(history.begin_anew(world.held, Offset(100))));
+  ASSERT_TRUE(now(history.truncate_fully_and_start_at(world.held, Offset(100))));
   EXPECT_TRUE(history.is_empty());
   EXPECT_EQ(history.end_offset(), Offset(100));
   EXPECT_EQ(world.files(), std::vector<std::string>());

@@ -5,7 +5,7 @@
 namespace moldau::storage {
 namespace {
 constexpr int16_t snapshot_version = 1;
-constexpr size_t checked_from = 6;
+constexpr size_t snapshot_crc_start = 6;
 constexpr size_t header_size = 10;
 constexpr size_t producer_size = sizeof(EncodedProducer);
 
@@ -46,7 +46,7 @@ Bytes encode_snapshot(const ProducerState& state) {
     store_be(at + 38, entry.transaction_first_offset.value());
     at += producer_size;
   }
-  store_be(file.data() + 2, crc32c(ByteView(file).subspan(checked_from)));
+  store_be(file.data() + 2, crc32c(ByteView(file).subspan(snapshot_crc_start)));
   return file;
 }
 
@@ -56,7 +56,7 @@ result<SnapshotProducers, std::string> decode_snapshot(ByteView file) {
   if (version != snapshot_version)
     return fail(fmt::format("unsupported snapshot version {}, expected {}", version, snapshot_version));
   const auto stored = load_be<uint32_t>(file.data() + 2);
-  const uint32_t computed = crc32c(file.subspan(checked_from));
+  const uint32_t computed = crc32c(file.subspan(snapshot_crc_start));
   if (stored != computed) return fail(fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", stored, computed));
   const auto count = load_be<int32_t>(file.data() + 6);
   if (count < 0 || static_cast<size_t>(count) > (file.size() - header_size) / producer_size)

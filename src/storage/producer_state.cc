@@ -15,7 +15,7 @@ ProducerAppend ProducerState::prepare(ProducerId id, AppendOrigin origin) const 
   ProducerAppend append;
   append.producer_id = id;
   append.origin = origin;
-  if (const ProducerEntry* known = find(id)) append.current = *known;
+  if (const ProducerEntry* existing = find(id)) append.current = *existing;
   append.updated = append.current;
   append.updated.batch_count = 0;
   if (const auto verification = verifications_.find(id); verification != verifications_.end())
@@ -26,7 +26,7 @@ ProducerAppend ProducerState::prepare(ProducerId id, AppendOrigin origin) const 
 void ProducerState::put(ProducerId id, const ProducerEntry& entry) {
   const auto [at, is_new] = producers_.insert_or_assign(id, entry);
   if (!is_new) return;
-  at->second.inserted = ++insertions_;
+  at->second.insertion_order = ++insertions_;
   // A Java hash map doubles when it is three quarters full and never shrinks.
   while (producers_.size() > java_table_size_ / 4 * 3) java_table_size_ *= 2;
 }
@@ -65,9 +65,9 @@ void ProducerState::complete(const CompletedTransaction& completed) {
   if (completed.last_offset >= high_watermark_) unreplicated_[completed.first_offset] = ended;
 }
 
-void ProducerState::high_watermark_moved(Offset to) {
+void ProducerState::on_high_watermark_updated(Offset to) {
   high_watermark_ = to;
-  forget_replicated(to);
+  remove_replicated(to);
 }
 
 Offset ProducerState::last_stable_offset(const CompletedTransaction& completed) const {
@@ -86,7 +86,7 @@ std::optional<Offset> ProducerState::first_unstable_offset() const {
   return first;
 }
 
-void ProducerState::forget_replicated(Offset below) {
+void ProducerState::remove_replicated(Offset below) {
   std::erase_if(unreplicated_, [below](const auto& entry) {
     return entry.second.last_offset != no_offset && entry.second.last_offset < below;
   });
@@ -100,8 +100,8 @@ std::optional<Offset> ProducerState::first_unstable_offset(ProducerId id) const 
   return entry->transaction_first_offset;
 }
 
-void ProducerState::log_start_moved(Offset to) {
-  forget_replicated(to);
+void ProducerState::on_log_start_advanced(Offset to) {
+  remove_replicated(to);
   end_offset_ = std::max(end_offset_, to);
 }
 
@@ -120,7 +120,7 @@ uint64_t ProducerState::start_verification(ProducerId id, int32_t sequence, Prod
                                            bool supports_epoch_bump, int64_t now_ms) {
   if (has_ongoing_transaction(id, epoch)) return 0;
   const auto [at, is_new] = verifications_.try_emplace(id);
-  Verification& state = at->second;
+  VerificationState& state = at->second;
   if (is_new) {
     state = {++last_guard_, now_ms, sequence, epoch, supports_epoch_bump};
   } else if (epoch > state.epoch) {
@@ -142,7 +142,7 @@ bool ProducerState::is_expired(const ProducerEntry& entry, int64_t now_ms) const
          now_ms - std::max(entry.last_timestamp_ms, entry.last_seen_ms) >= config_.producer_id_expiration_ms;
 }
 
-void ProducerState::seen_since(Offset since, int64_t now_ms) {
+void ProducerState::mark_seen_since(Offset since, int64_t now_ms) {
   for (auto& [id, entry] : producers_)
     if (entry.last_data_offset() >= since) entry.last_seen_ms = now_ms;
 }
@@ -167,23 +167,23 @@ void ProducerState::load(ProducerId id, const ProducerEntry& entry) {
 }
 
 std::vector<ProducerId> ProducerState::snapshot_order() const {
-  struct Place {
+  struct SortKey {
     uint32_t bucket;
     uint64_t inserted;
     ProducerId id;
-    auto operator<=>(const Place&) const = default;
+    auto operator<=>(const SortKey&) const = default;
   };
-  std::vector<Place> places;
-  places.reserve(producers_.size());
+  std::vector<SortKey> sort_keys;
+  sort_keys.reserve(producers_.size());
   for (const auto& [id, entry] : producers_) {
     const auto bits = static_cast<uint64_t>(id.value());
     const auto hash = static_cast<uint32_t>(bits ^ (bits >> 32));
-    places.push_back({(hash ^ (hash >> 16)) & (java_table_size_ - 1), entry.inserted, id});
+    sort_keys.push_back({(hash ^ (hash >> 16)) & (java_table_size_ - 1), entry.insertion_order, id});
   }
-  std::ranges::sort(places);
+  std::ranges::sort(sort_keys);
   std::vector<ProducerId> order;
-  order.reserve(places.size());
-  for (const Place& place : places) order.push_back(place.id);
+  order.reserve(sort_keys.size());
+  for (const SortKey& key : sort_keys) order.push_back(key.id);
   return order;
 }
 

@@ -42,8 +42,8 @@ class ProducerState {
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const;
   // Same, but considers only one producer's transactions.
   [[nodiscard]] std::optional<Offset> first_unstable_offset(ProducerId id) const;
-  void high_watermark_moved(Offset to);
-  void log_start_moved(Offset to);
+  void on_high_watermark_updated(Offset to);
+  void on_log_start_advanced(Offset to);
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const;
   // Returns the last timestamp of the producer with the oldest open transaction, or null if there is none.
   [[nodiscard]] std::optional<int64_t> oldest_transaction_timestamp_ms() const;
@@ -53,14 +53,14 @@ class ProducerState {
   uint64_t start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump,
                               int64_t now_ms);
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const;
-  void take_verifications_of(const ProducerState& other) {
+  void adopt_verifications(const ProducerState& other) {
     verifications_ = other.verifications_;
     last_guard_ = other.last_guard_;
   }
   void clear_verification(ProducerId id) { verifications_.erase(id); }
 
   // Sets the last-seen time to `now_ms` for producers that wrote at or after offset `since`.
-  void seen_since(Offset since, int64_t now_ms);
+  void mark_seen_since(Offset since, int64_t now_ms);
   // Removes producers that have been idle for producer.id.expiration.ms and have no open transaction.
   void expire(int64_t now_ms);
   // Removes all producers and transactions, and sets the end offset to `offset`.
@@ -79,12 +79,12 @@ class ProducerState {
   };
 
   void put(ProducerId id, const ProducerEntry& entry);
-  void forget_replicated(Offset below);
+  void remove_replicated(Offset below);
 
   ProducerStateConfig config_;
   // Not hash maps: clients choose the ids and could force collisions.
   std::map<ProducerId, ProducerEntry> producers_;
-  std::map<ProducerId, Verification> verifications_;
+  std::map<ProducerId, VerificationState> verifications_;
   std::map<Offset, Transaction> ongoing_;       // by first offset
   std::map<Offset, Transaction> unreplicated_;  // completed, but the marker is at or above the high watermark
   Offset end_offset_{0};

@@ -12,15 +12,15 @@ constexpr ProducerId pid{7};
 log_result<> add(ProducerState& state, int16_t epoch, int32_t first, int32_t count, Offset at,
                  bool transactional = false) {
   ProducerAppend append = state.prepare(pid, AppendOrigin::client);
-  MOLDAU_CHECK(append.append_data(ProducerEpoch(epoch), first, sequence_plus(first, count - 1), 1000, at,
+  MOLDAU_CHECK(append.append_data(ProducerEpoch(epoch), first, increment_sequence(first, count - 1), 1000, at,
                                   at + (count - 1), transactional));
   state.apply(append);
   return {};
 }
 
 TEST(ProducerState, sequences_must_be_consecutive_and_wrap_around) {
-  EXPECT_EQ(sequence_plus(INT32_MAX, 1), 0);
-  EXPECT_EQ(sequence_minus(1, 3), INT32_MAX - 1);
+  EXPECT_EQ(increment_sequence(INT32_MAX, 1), 0);
+  EXPECT_EQ(decrement_sequence(1, 3), INT32_MAX - 1);
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 0, INT32_MAX - 1, 2, Offset(0)));
   EXPECT_FALSE(add(state, 0, 1, 1, Offset(2)));
@@ -32,7 +32,7 @@ TEST(ProducerState, caches_last_five_batches) {
   ProducerState state{ProducerStateConfig{}};
   for (int i = 0; i < 6; ++i) ASSERT_TRUE(add(state, 0, i, 1, Offset(i)));
   EXPECT_EQ(state.find(pid)->find(ProducerEpoch(0), 0, 0), nullptr);
-  const ProducedBatch* oldest = state.find(pid)->find(ProducerEpoch(0), 1, 1);
+  const BatchMetadata* oldest = state.find(pid)->find(ProducerEpoch(0), 1, 1);
   ASSERT_NE(oldest, nullptr);
   EXPECT_EQ(oldest->first_offset(), Offset(1));
 }
@@ -55,9 +55,9 @@ TEST(ProducerState, transaction_is_unstable_until_marker_is_replicated) {
   state.apply(append);
   state.complete(**completed);
   EXPECT_EQ(state.first_unstable_offset(), Offset(5));
-  state.high_watermark_moved(Offset(7));
+  state.on_high_watermark_updated(Offset(7));
   EXPECT_EQ(state.first_unstable_offset(), Offset(5));
-  state.high_watermark_moved(Offset(8));
+  state.on_high_watermark_updated(Offset(8));
   EXPECT_EQ(state.first_unstable_offset(), std::nullopt);
 }
 
@@ -69,7 +69,7 @@ TEST(ProducerState, transaction_is_stable_if_marker_was_replicated_before_comple
   const auto completed = append.append_marker({true, 3}, ProducerEpoch(0), Offset(7), 1000, 0);
   ASSERT_TRUE(completed && *completed);
   state.apply(append);
-  state.high_watermark_moved(Offset(8));
+  state.on_high_watermark_updated(Offset(8));
   state.complete(**completed);
   EXPECT_EQ(state.first_unstable_offset(), std::nullopt);
 }
@@ -127,9 +127,9 @@ TEST(ProducerSnapshot, round_trips_and_detects_every_bit_flip) {
   EXPECT_EQ(read->front().entry.transaction_first_offset, Offset(5));
   EXPECT_EQ(read->front().entry.last_sequence(), 1);
   for (size_t bit = 0; bit < file.size() * 8; ++bit) {
-    Bytes broken = file;
-    broken[bit / 8] ^= std::byte{1} << (bit % 8);
-    EXPECT_FALSE(decode_snapshot(broken)) << bit;
+    Bytes corrupt = file;
+    corrupt[bit / 8] ^= std::byte{1} << (bit % 8);
+    EXPECT_FALSE(decode_snapshot(corrupt)) << bit;
   }
   Bytes longer = file;
   longer.push_back(std::byte{0});
@@ -139,7 +139,7 @@ TEST(ProducerSnapshot, round_trips_and_detects_every_bit_flip) {
 TEST(ProducerState, stores_producers_in_ordered_map) {
   ProducerState state{ProducerStateConfig{}};
   for (const int64_t id : {3, 1, 2}) state.load(ProducerId(id), {});
-  EXPECT_TRUE(std::ranges::is_sorted(state.producers(), {}, [](const auto& one) { return one.first; }));
+  EXPECT_TRUE(std::ranges::is_sorted(state.producers(), {}, [](const auto& entry) { return entry.first; }));
 }
 
 }  // namespace

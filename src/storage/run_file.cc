@@ -22,9 +22,9 @@ namespace {
 constexpr std::string_view run_file = ".moldau_run";
 constexpr size_t flush_line_bytes = 256;
 constexpr std::string_view no_failed_flush = "flush=ok";
-constexpr int64_t change_is_writing_ms = 5'000;  // allowed difference between written.ms and the ctime
+constexpr int64_t max_ctime_skew_ms = 5'000;  // allowed difference between written.ms and the ctime
 
-std::string path_in(const std::string& log_dir) { return fmt::format("{}/{}", log_dir, run_file); }
+std::string run_file_path_of(const std::string& log_dir) { return fmt::format("{}/{}", log_dir, run_file); }
 
 std::string flush_line(std::string_view state) {
   std::string line(state.substr(0, flush_line_bytes - 1));
@@ -42,10 +42,10 @@ std::string_view value_of(std::string_view text, std::string_view key) {
   return {};
 }
 
-int64_t number_in(std::string_view text, int64_t otherwise) {
-  int64_t number = otherwise;
+int64_t parse_number_or(std::string_view text, int64_t fallback) {
+  int64_t number = fallback;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && end == text.data() + text.size() ? number : otherwise;
+  return error == std::errc{} && end == text.data() + text.size() ? number : fallback;
 }
 
 task<io_result<>> write_in_place(FilePtr file, std::string text) {
@@ -57,7 +57,7 @@ task<io_result<>> write_in_place(FilePtr file, std::string text) {
 
 task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::string log_dir) {
   LastRun last;
-  const std::string path = path_in(log_dir);
+  const std::string path = run_file_path_of(log_dir);
   const auto read = co_await runtime::read_file(environment.files(), path, 4096);
   if (!read && read.error().error_number == ENOENT) co_return last;
   if (!read) co_return fail(read.error());
@@ -66,16 +66,16 @@ task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::s
   const std::string_view boot_id = value_of(text, "boot.id=");
   const std::string this_boot = environment.boot_id();
   const bool may_be_same_boot = boot_id.empty() || this_boot.empty() || boot_id == this_boot;
-  last.is_of_another_boot = !may_be_same_boot;
+  last.is_different_boot = !may_be_same_boot;
   const std::string_view flush = value_of(text, "flush=");
   last.had_failed_flush = may_be_same_boot && !flush.empty() && !flush.starts_with("ok ");
-  const int64_t written_ms = number_in(value_of(text, "written.ms="), -1);
-  const bool is_no_copy = std::abs(status.changed_ms - written_ms) <= change_is_writing_ms;
+  const int64_t written_ms = parse_number_or(value_of(text, "written.ms="), -1);
+  const bool is_original = std::abs(status.changed_ms - written_ms) <= max_ctime_skew_ms;
   const bool is_intact =
       flush.starts_with("ok ") && without_checksum(text.substr(std::min(text.size(), flush_line_bytes)));
-  last.is_of_this_boot = is_intact && !this_boot.empty() && boot_id == this_boot && is_no_copy;
-  if (MOLDAU_MUTANT("power-cut-taken-for-kill")) last.is_of_this_boot = true;
-  last.broker_epoch = number_in(value_of(text, "broker.epoch="), -1);
+  last.is_same_boot = is_intact && !this_boot.empty() && boot_id == this_boot && is_original;
+  if (MOLDAU_MUTANT("power-cut-taken-for-kill")) last.is_same_boot = true;
+  last.broker_epoch = parse_number_or(value_of(text, "broker.epoch="), -1);
   co_return last;
 }
 
@@ -83,7 +83,7 @@ task<io_result<>> write_run_file(runtime::Environment& environment, std::string 
   const std::string boot_id = environment.boot_id();
   if (boot_id.empty()) co_return io_result<>{};
   // Overwriting in place is safe: whatever survives a power loss belongs to an earlier boot anyway.
-  MOLDAU_CO_TRY(const FilePtr file, co_await environment.files().open(path_in(log_dir), OpenMode::truncate));
+  MOLDAU_CO_TRY(const FilePtr file, co_await environment.files().open(run_file_path_of(log_dir), OpenMode::truncate));
   MOLDAU_CO_CHECK(co_await write_in_place(
       file,
       flush_line(no_failed_flush) + with_checksum(fmt::format("boot.id={}\nwritten.ms={}\nbroker.epoch={}\n", boot_id,
@@ -93,29 +93,29 @@ task<io_result<>> write_run_file(runtime::Environment& environment, std::string 
 }
 
 task<io_result<>> remove_run_file(runtime::FileSystem& files, std::string log_dir) {
-  const auto removed = co_await files.remove(path_in(log_dir));
+  const auto removed = co_await files.remove(run_file_path_of(log_dir));
   if (!removed && removed.error().error_number == ENOENT) co_return io_result<>{};
   co_return removed;
 }
 
-io_result<> note_failed_flush(runtime::File& file, const std::string& reason) {
-  return file.write_waiting(0, as_bytes(flush_line("flush=failed " + reason)));
+io_result<> write_flush_failure_marker(runtime::File& file, const std::string& reason) {
+  return file.write_blocking(0, as_bytes(flush_line("flush=failed " + reason)));
 }
 
 task<io_result<>> keep_run_file_open(runtime::FileSystem& files, DirectoryHealthPtr health) {
-  MOLDAU_CO_TRY(FilePtr file, co_await files.open(path_in(health->path()), OpenMode::create));
+  MOLDAU_CO_TRY(FilePtr file, co_await files.open(run_file_path_of(health->path()), OpenMode::create));
   MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
   if (size_bytes < flush_line_bytes) MOLDAU_CO_CHECK(co_await write_in_place(file, flush_line(no_failed_flush)));
-  health->keep_run_file(std::move(file));
+  health->set_run_file(std::move(file));
   co_return io_result<>{};
 }
 
 // Reaching the page cache is enough even if the disk fails: the marker can be lost only together with the records that
 // it warns about. If even that write fails, remove the file so that the next startup at least runs full recovery.
 task<io_result<>> write_failed_flush(runtime::FileSystem& files, std::string log_dir, std::string reason) {
-  const auto file = co_await files.open(path_in(log_dir), OpenMode::create);
+  const auto file = co_await files.open(run_file_path_of(log_dir), OpenMode::create);
   if (!file) co_return fail(file.error());
-  if (auto written = note_failed_flush(**file, reason); !written) {
+  if (auto written = write_flush_failure_marker(**file, reason); !written) {
     (void)co_await remove_run_file(files, log_dir);
     co_return written;
   }
@@ -125,9 +125,9 @@ task<io_result<>> write_failed_flush(runtime::FileSystem& files, std::string log
 task<void> record_failed_flush(runtime::FileSystem& files, DirectoryHealthPtr health, std::string reason) {
   health->set_offline(reason);
   if (!health->claim_failed_flush()) co_return;
-  const FilePtr noted = health->noted_in();
-  const auto written =
-      noted != nullptr ? co_await noted->sync() : co_await write_failed_flush(files, health->path(), std::move(reason));
+  const FilePtr marker_file = health->failure_record_file();
+  const auto written = marker_file != nullptr ? co_await marker_file->sync()
+                                              : co_await write_failed_flush(files, health->path(), std::move(reason));
   if (!written)
     log_error(
         "{}: cannot record the flush failure on disk ({}); reboot the machine instead of only restarting the process",

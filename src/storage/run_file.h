@@ -19,10 +19,10 @@
 namespace moldau::storage {
 
 struct LastRun {
-  bool is_of_this_boot = false;  // written in this directory since the last reboot
+  bool is_same_boot = false;  // written in this directory since the last reboot
   int64_t broker_epoch = -1;
   bool had_failed_flush = false;  // and there has been no reboot since
-  bool is_of_another_boot = false;
+  bool is_different_boot = false;
 };
 
 // Returns the defaults if the file does not exist.
@@ -40,7 +40,7 @@ struct LastRun {
                                                                      DirectoryHealthPtr health);
 
 // Records a flush failure in the file. The first variant writes to the open file without suspending.
-runtime::io_result<> note_failed_flush(runtime::File& file, const std::string& reason);
+runtime::io_result<> write_flush_failure_marker(runtime::File& file, const std::string& reason);
 [[nodiscard]] runtime::task<runtime::io_result<>> write_failed_flush(runtime::FileSystem& files, std::string log_dir,
                                                                      std::string reason);
 // Takes the log directory offline, then records the flush failure. Only the first caller writes. Callable on any shard.

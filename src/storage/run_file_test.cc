@@ -24,15 +24,15 @@ struct Runs {
     auto opened = now(LogDirectory::open(environment, "/data"));
     MOLDAU_ASSERT(opened.has_value());
     directory = std::move(*opened);
-    MOLDAU_ASSERT(now(directory->forget_older_boot()).has_value());
-    const int32_t found = epoch++;
-    MOLDAU_ASSERT(now(directory->begin_run(found, epoch)).has_value());
+    MOLDAU_ASSERT(now(directory->remove_stale_run_file()).has_value());
+    const int32_t previous_epoch = epoch++;
+    MOLDAU_ASSERT(now(directory->begin_run(previous_epoch, epoch)).has_value());
     LogOptions options;
     options.topic = "t";
     directory->fill(options);
     return options;
   }
-  void finish_loading() { MOLDAU_ASSERT(now(directory->note_running()).has_value()); }
+  void finish_loading() { MOLDAU_ASSERT(now(directory->mark_running()).has_value()); }
   void run() {
     start();
     finish_loading();
@@ -41,36 +41,36 @@ struct Runs {
 
 TEST(RunFile, detects_process_crash_without_reboot) {
   Runs runs;
-  EXPECT_FALSE(runs.start().was_only_killed);
+  EXPECT_FALSE(runs.start().crashed_without_reboot);
   runs.finish_loading();
-  EXPECT_TRUE(runs.start().was_only_killed);
-  EXPECT_TRUE(runs.start().was_only_killed) << "killed while loading logs";
+  EXPECT_TRUE(runs.start().crashed_without_reboot);
+  EXPECT_TRUE(runs.start().crashed_without_reboot) << "killed while loading logs";
   runs.finish_loading();
-  EXPECT_TRUE(runs.start().was_only_killed);
+  EXPECT_TRUE(runs.start().crashed_without_reboot);
 }
 
 TEST(RunFile, power_loss_requires_full_recovery) {
   Runs runs;
   runs.run();
   runs.environment.boot = "boot-2";
-  EXPECT_FALSE(runs.start().was_only_killed);
-  EXPECT_FALSE(runs.start().was_only_killed) << "killed before recovery completed";
+  EXPECT_FALSE(runs.start().crashed_without_reboot);
+  EXPECT_FALSE(runs.start().crashed_without_reboot) << "killed before recovery completed";
   runs.finish_loading();
-  EXPECT_TRUE(runs.start().was_only_killed);
+  EXPECT_TRUE(runs.start().crashed_without_reboot);
 }
 
 TEST(RunFile, missing_boot_id_requires_full_recovery) {
   Runs runs;
   runs.environment.boot.clear();
   runs.run();
-  EXPECT_FALSE(runs.start().was_only_killed);
+  EXPECT_FALSE(runs.start().crashed_without_reboot);
 }
 
 TEST(RunFile, intervening_broker_epoch_requires_full_recovery) {
   Runs runs;
   runs.run();
   ++runs.epoch;  // Apache Kafka ran in between, and may have crashed too
-  EXPECT_FALSE(runs.start().was_only_killed);
+  EXPECT_FALSE(runs.start().crashed_without_reboot);
 }
 
 TEST(RunFile, copied_run_file_requires_full_recovery) {
@@ -78,15 +78,15 @@ TEST(RunFile, copied_run_file_requires_full_recovery) {
   runs.run();
   runs.environment.advance_ms(60'000);
   runs.environment.disk.files[run_file_path]->modified_ms = runs.environment.clock_ms;  // restored from a copy
-  EXPECT_FALSE(runs.start().was_only_killed);
+  EXPECT_FALSE(runs.start().crashed_without_reboot);
 }
 
 TEST(RunFile, log_that_failed_to_open_is_recovered_at_next_startup) {
   Runs runs;
   runs.start();
-  runs.directory->health()->need_recovery();
+  runs.directory->health()->require_recovery();
   runs.finish_loading();
-  EXPECT_FALSE(runs.start().was_only_killed);
+  EXPECT_FALSE(runs.start().crashed_without_reboot);
 }
 
 TEST(RunFile, clean_shutdown_removes_run_file) {
@@ -97,8 +97,8 @@ TEST(RunFile, clean_shutdown_removes_run_file) {
   EXPECT_FALSE(runs.environment.disk.files.contains(run_file_path));
   const LogOptions options = runs.start();
   EXPECT_TRUE(options.had_clean_shutdown);
-  EXPECT_FALSE(options.was_only_killed);
-  EXPECT_FALSE(runs.start().was_only_killed) << "killed before writing the run file";
+  EXPECT_FALSE(options.crashed_without_reboot);
+  EXPECT_FALSE(runs.start().crashed_without_reboot) << "killed before writing the run file";
 }
 
 TEST(RunFile, flush_failure_persists_until_data_is_rewritten) {
@@ -109,7 +109,7 @@ TEST(RunFile, flush_failure_persists_until_data_is_rewritten) {
   for (int start = 0; start < 2; ++start) {
     const LogOptions options = runs.start();
     EXPECT_TRUE(options.had_failed_flush);
-    EXPECT_FALSE(options.was_only_killed);
+    EXPECT_FALSE(options.crashed_without_reboot);
   }
   runs.finish_loading();
   EXPECT_FALSE(runs.start().had_failed_flush);

@@ -49,10 +49,10 @@ TEST(Salvage, copies_intact_batches_and_leaves_source_unchanged) {
   EXPECT_EQ(salvaged->segments, 2U);
   EXPECT_EQ(salvaged->first_offset, Offset(0));
   EXPECT_EQ(salvaged->end_offset, Offset(80));
-  ASSERT_EQ(salvaged->left_out.size(), 1U);
-  EXPECT_EQ(salvaged->left_out[0].first_offset, Offset(10));
-  EXPECT_EQ(salvaged->left_out[0].end_offset, Offset(12));
-  EXPECT_EQ(salvaged->left_out[0].position, 5 * batch_bytes);
+  ASSERT_EQ(salvaged->skipped.size(), 1U);
+  EXPECT_EQ(salvaged->skipped[0].first_offset, Offset(10));
+  EXPECT_EQ(salvaged->skipped[0].end_offset, Offset(12));
+  EXPECT_EQ(salvaged->skipped[0].position, 5 * batch_bytes);
   EXPECT_TRUE(equal(stopped.saved(first_log), expected));
   for (const auto& [path, bytes] : before)
     EXPECT_TRUE(equal(stopped.world.environment.disk.bytes_of(path), bytes)) << path;
@@ -78,11 +78,11 @@ TEST(Salvage, rejects_locked_log_directory) {
   stopped.world.environment.disk.files["/data/.lock"] = std::make_shared<MemoryFileSystem::Node>();
   auto& files = stopped.world.environment.disk;
   {
-    const auto held = now(lock_of_partition(files, "/data/t-0"));
+    const auto held = now(lock_parent_log_dir(files, "/data/t-0"));
     ASSERT_TRUE(held);
-    EXPECT_FALSE(now(lock_of_partition(files, "/data/t-0/")));
+    EXPECT_FALSE(now(lock_parent_log_dir(files, "/data/t-0/")));
   }
-  EXPECT_TRUE(now(lock_of_partition(files, "/data/t-0")));
+  EXPECT_TRUE(now(lock_parent_log_dir(files, "/data/t-0")));
 }
 
 TEST(RepairIndexes, rebuilds_only_invalid_or_missing_indexes) {
@@ -99,10 +99,10 @@ TEST(RepairIndexes, rebuilds_only_invalid_or_missing_indexes) {
   ASSERT_EQ(repaired->repaired.size(), 2U);
   EXPECT_TRUE(repaired->repaired[0].file.ends_with("00000000000000000000.index"));
   EXPECT_TRUE(repaired->repaired[1].file.ends_with("00000000000000000040.timeindex"));
-  EXPECT_TRUE(repaired->damaged.empty());
+  EXPECT_TRUE(repaired->corrupt_ranges.empty());
   const auto again = now(repair_indexes(stopped.world.environment, "/data/t-0", {}));
   ASSERT_TRUE(again);
-  EXPECT_TRUE(again->repaired.empty()) << again->repaired[0].file << ": " << again->repaired[0].fault;
+  EXPECT_TRUE(again->repaired.empty()) << again->repaired[0].file << ": " << again->repaired[0].error;
 }
 
 TEST(RepairIndexes, rebuilds_lost_transaction_index) {

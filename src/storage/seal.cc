@@ -30,34 +30,34 @@ const SealEntry* DirectorySeal::find(std::string_view topic, int32_t partition) 
   return found != entries.end() && name_of(*found) == std::pair(topic, partition) ? &*found : nullptr;
 }
 
-static void write_facts(fmt::memory_buffer& text, const SegmentFacts& facts) {
-  fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {}\n"), facts.base_offset.value(),
-                 facts.size_bytes, facts.layout.end_offset.value(), int{facts.layout.is_dense}, facts.layout.header_crc,
-                 facts.max_timestamp_ms, facts.aborted.count, facts.aborted.crc);
+static void write_segment_summary(fmt::memory_buffer& text, const SegmentSummary& summary) {
+  fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {}\n"), summary.base_offset.value(),
+                 summary.size_bytes, summary.layout.end_offset.value(), int{summary.layout.is_dense},
+                 summary.layout.header_crc, summary.max_timestamp_ms, summary.aborted.count, summary.aborted.crc);
 }
 
-static SegmentFacts read_facts(Words& words) {
-  return {.base_offset = Offset(words.number()),
-          .size_bytes = words.number<uint32_t>(),
-          .layout = {Offset(words.number()), words.number() != 0, words.number<uint32_t>()},
-          .max_timestamp_ms = words.number(),
-          .aborted = {words.number<uint32_t>(), words.number<uint32_t>()}};
+static SegmentSummary read_segment_summary(TokenReader& tokens) {
+  return {.base_offset = Offset(tokens.number()),
+          .size_bytes = tokens.number<uint32_t>(),
+          .layout = {Offset(tokens.number()), tokens.number() != 0, tokens.number<uint32_t>()},
+          .max_timestamp_ms = tokens.number(),
+          .aborted = {tokens.number<uint32_t>(), tokens.number<uint32_t>()}};
 }
 
-std::string encode_manifest(const std::vector<SegmentFacts>& segments) {
+std::string encode_manifest(const std::vector<SegmentSummary>& segments) {
   fmt::memory_buffer text;
   fmt::format_to(fmt::appender(text), "version 0\n");
-  for (const SegmentFacts& facts : segments) write_facts(text, facts);
+  for (const SegmentSummary& summary : segments) write_segment_summary(text, summary);
   return with_checksum(fmt::to_string(text));
 }
 
-std::optional<std::vector<SegmentFacts>> decode_manifest(std::string_view file) {
-  Words words(without_checksum(file).value_or(""));
-  words.expect("version");
-  words.expect("0");
-  std::vector<SegmentFacts> segments;
-  while (words.has_more()) segments.push_back(read_facts(words));
-  if (words.failed()) return std::nullopt;
+std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file) {
+  TokenReader tokens(without_checksum(file).value_or(""));
+  tokens.expect("version");
+  tokens.expect("0");
+  std::vector<SegmentSummary> segments;
+  while (tokens.has_more()) segments.push_back(read_segment_summary(tokens));
+  if (tokens.failed()) return std::nullopt;
   return segments;
 }
 
@@ -69,45 +69,45 @@ std::string encode_seal(const DirectorySeal& seal) {
                    topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
                    log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.caught_up.at_ms,
                    log.caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
-                   log.damage.from.value(), int{log.damage.is_incomplete});
-    write_facts(text, log.active);
+                   log.corruption.from.value(), int{log.corruption.is_incomplete});
+    write_segment_summary(text, log.active);
   }
   return with_checksum(fmt::to_string(text));
 }
 
 std::optional<DirectorySeal> decode_seal(std::string_view file) {
-  Words words(without_checksum(file).value_or(""));
+  TokenReader tokens(without_checksum(file).value_or(""));
   DirectorySeal seal;
-  words.expect("version");
-  words.expect("0");
-  words.expect("broker.epoch");
-  seal.broker_epoch = words.number();
-  words.expect("final");
-  seal.is_final = words.number() != 0;
-  while (words.has_more())
-    seal.entries.push_back({.topic = std::string(words.word()),
-                            .partition = words.number<int32_t>(),
-                            .topic_id = Uuid::parse(words.word()).value_or(Uuid{}),
-                            .cleaner_offset = Offset(words.number()),
-                            .log = {.recovery_point = Offset(words.number()),
-                                    .log_start = Offset(words.number()),
-                                    .high_watermark = Offset(words.number()),
-                                    .committed_epoch = LeaderEpoch(words.number<int32_t>()),
-                                    .epochs_crc = words.number<uint32_t>(),
-                                    .caught_up = {words.number(), words.number()},
-                                    .snapshot = {Offset(words.number()), words.number<uint32_t>()},
-                                    .damage = {Offset(words.number()), words.number() != 0},
-                                    .active = read_facts(words)}});
-  if (words.failed()) return std::nullopt;
+  tokens.expect("version");
+  tokens.expect("0");
+  tokens.expect("broker.epoch");
+  seal.broker_epoch = tokens.number();
+  tokens.expect("final");
+  seal.is_final = tokens.number() != 0;
+  while (tokens.has_more())
+    seal.entries.push_back({.topic = std::string(tokens.token()),
+                            .partition = tokens.number<int32_t>(),
+                            .topic_id = Uuid::parse(tokens.token()).value_or(Uuid{}),
+                            .cleaner_offset = Offset(tokens.number()),
+                            .log = {.recovery_point = Offset(tokens.number()),
+                                    .log_start = Offset(tokens.number()),
+                                    .high_watermark = Offset(tokens.number()),
+                                    .committed_epoch = LeaderEpoch(tokens.number<int32_t>()),
+                                    .epochs_crc = tokens.number<uint32_t>(),
+                                    .caught_up = {tokens.number(), tokens.number()},
+                                    .snapshot = {Offset(tokens.number()), tokens.number<uint32_t>()},
+                                    .corruption = {Offset(tokens.number()), tokens.number() != 0},
+                                    .active = read_segment_summary(tokens)}});
+  if (tokens.failed()) return std::nullopt;
   return seal;
 }
 
 std::string encode_end(Offset end) { return with_checksum(fmt::format("{:020}\n", end.value())); }
 
 std::optional<Offset> decode_end(std::string_view file) {
-  Words words(without_checksum(file).value_or(""));
-  const Offset end(words.number());
-  return words.failed() ? std::nullopt : std::optional(end);
+  TokenReader tokens(without_checksum(file).value_or(""));
+  const Offset end(tokens.number());
+  return tokens.failed() ? std::nullopt : std::optional(end);
 }
 
 }  // namespace moldau::storage

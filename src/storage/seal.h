@@ -44,7 +44,7 @@ struct AbortedDigest {
   friend bool operator==(const AbortedDigest&, const AbortedDigest&) = default;
 };
 
-struct SegmentFacts {
+struct SegmentSummary {
   static constexpr int64_t unknown_timestamp = INT64_MIN;
 
   Offset base_offset{INT64_MAX};
@@ -52,24 +52,24 @@ struct SegmentFacts {
   SegmentLayout layout;
   int64_t max_timestamp_ms = unknown_timestamp;
   AbortedDigest aborted;
-  friend bool operator==(const SegmentFacts&, const SegmentFacts&) = default;
+  friend bool operator==(const SegmentSummary&, const SegmentSummary&) = default;
 };
 
 // Corruption that makes a replica untrustworthy. Excludes quarantined ranges, which are repaired in place.
-struct LogDamage {
+struct LogCorruption {
   Offset from = no_offset;     // the log must be truncated here and replicated again
   bool is_incomplete = false;  // records that may have been committed are missing from the end
 
   [[nodiscard]] bool needs_truncation() const { return from != no_offset; }
-  [[nodiscard]] bool is_any() const { return needs_truncation() || is_incomplete; }
-  friend bool operator==(const LogDamage&, const LogDamage&) = default;
+  [[nodiscard]] bool is_corrupt() const { return needs_truncation() || is_incomplete; }
+  friend bool operator==(const LogCorruption&, const LogCorruption&) = default;
 };
 
 // The last time that a replica of a compacted log had all committed records, or was empty.
-struct CaughtUp {
+struct LastCaughtUp {
   int64_t at_ms = -1;               // by Log::expiry_now_ms(); -1 if unknown
   int64_t delete_retention_ms = 0;  // delete.retention.ms at that time
-  friend bool operator==(const CaughtUp&, const CaughtUp&) = default;
+  friend bool operator==(const LastCaughtUp&, const LastCaughtUp&) = default;
 };
 
 // Identifies a producer snapshot, whose own checksum covers neither its offset nor its partition.
@@ -86,10 +86,10 @@ struct LogSeal {
   Offset high_watermark{0};
   LeaderEpoch committed_epoch = no_leader_epoch;  // leader epoch of the last committed record
   uint32_t epochs_crc = 0;
-  CaughtUp caught_up;
+  LastCaughtUp caught_up;
   SnapshotDigest snapshot;  // latest producer snapshot
-  LogDamage damage;
-  SegmentFacts active;
+  LogCorruption corruption;
+  SegmentSummary active;
   friend bool operator==(const LogSeal&, const LogSeal&) = default;
 };
 
@@ -113,8 +113,8 @@ struct DirectorySeal {
 };
 
 // The decoders return null if the file is corrupt.
-[[nodiscard]] std::string encode_manifest(const std::vector<SegmentFacts>& segments);
-[[nodiscard]] std::optional<std::vector<SegmentFacts>> decode_manifest(std::string_view file);
+[[nodiscard]] std::string encode_manifest(const std::vector<SegmentSummary>& segments);
+[[nodiscard]] std::optional<std::vector<SegmentSummary>> decode_manifest(std::string_view file);
 [[nodiscard]] std::string encode_seal(const DirectorySeal& seal);
 [[nodiscard]] std::optional<DirectorySeal> decode_seal(std::string_view file);
 [[nodiscard]] std::string encode_end(Offset end);  // fixed length, so it can be overwritten in place

@@ -23,16 +23,16 @@
 namespace moldau::storage {
 
 // The location and metadata of a batch in the segment file.
-struct BatchPlace {
+struct BatchLocation {
   Offset base_offset;
   Offset last_offset;
   uint32_t position = 0;
   uint32_t size_bytes = 0;
   LeaderEpoch leader_epoch;
   int64_t max_timestamp_ms = -1;
-  uint32_t sought_from = 0;  // file position at which the search for this batch started
+  uint32_t scan_start = 0;  // file position at which the search for this batch started
 
-  static BatchPlace of(const protocol::RecordBatchHeader& batch, uint32_t position, uint32_t sought_from);
+  static BatchLocation of(const protocol::RecordBatchHeader& batch, uint32_t position, uint32_t scan_start);
 };
 
 class Segment {
@@ -54,20 +54,20 @@ class Segment {
   runtime::task<log_result<>> append(std::span<const ByteView> parts,
                                      std::span<const protocol::RecordBatchHeader> batches, const LogConfig& config);
 
-  struct RollQuestion {
+  struct RollParams {
     int64_t now_ms = 0;
     int64_t max_timestamp_ms = 0;  // largest timestamp in the append
     Offset last_offset;            // last offset in the append
     uint32_t size_bytes = 0;       // size of the append
   };
   // Whether the append needs a new segment.
-  runtime::task<log_result<bool>> should_roll(RollQuestion question, const LogConfig& config);
+  runtime::task<log_result<bool>> should_roll(RollParams params, const LogConfig& config);
 
   // Returns the first batch whose last offset is at least `offset`, or null if there is none. Fails with
   // corrupt_message if the offset is quarantined.
-  runtime::task<log_result<std::optional<BatchPlace>>> find(Offset offset) { return find(offset, false); }
+  runtime::task<log_result<std::optional<BatchLocation>>> find(Offset offset) { return find(offset, false); }
   // Like find(), but also fails with corrupt_message if the index or a scanned header is inconsistent. Used for reads.
-  runtime::task<log_result<std::optional<BatchPlace>>> find_strictly(Offset offset) { return find(offset, true); }
+  runtime::task<log_result<std::optional<BatchLocation>>> find_strict(Offset offset) { return find(offset, true); }
   // The offset after the last batch appended since the segment was opened or truncated, or the base offset if none.
   [[nodiscard]] Offset appended_end() const { return newest_batch_ ? newest_batch_->last_offset + 1 : base_offset_; }
   // The offset that follows the last batch; the base offset if there is none.
@@ -96,12 +96,12 @@ class Segment {
 
   // Invalidates verification results that are minutes old or predate an external write. Stats the file at most every
   // few milliseconds, and only while it is open. Returns false if the file size changed unexpectedly.
-  [[nodiscard]] bool review_trust(int64_t now_ms);
+  [[nodiscard]] bool refresh_trust(int64_t now_ms);
   // Whether another process may have replaced batches in the file since it was last fully verified.
   [[nodiscard]] bool was_replaced() const { return is_suspect_; }
-  void note_own_write(int64_t now_ms) { modified_until_ms_ = reviewed_ms_ = now_ms; }
+  void record_own_write(int64_t now_ms) { modified_until_ms_ = last_stat_ms_ = now_ms; }
   // Like record_own_write(), for an append at `position`.
-  void note_own_append(uint32_t position, int64_t now_ms);
+  void record_own_append(uint32_t position, int64_t now_ms);
   // If true, the modification time may not reveal an external write between two appends.
   [[nodiscard]] bool was_appended_to() const { return newest_appends_ms_ >= 0; }
   // Whether the byte at `position` was appended very recently, like those that caught-up followers and consumers read.
@@ -110,14 +110,14 @@ class Segment {
   // The expected batch layout, regardless of the actual file contents.
   [[nodiscard]] SegmentLayout& layout() { return layout_; }
   // For the manifest and the seal.
-  [[nodiscard]] SegmentFacts facts() const;
+  [[nodiscard]] SegmentSummary summary() const;
   // The time index is rebuilt if its largest timestamp differs.
   void expect_max_timestamp(int64_t timestamp_ms) { expected_max_timestamp_ms_ = timestamp_ms; }
 
   [[nodiscard]] TransactionIndex& transactions() { return transaction_index_; }
   runtime::task<> append_aborted(AbortedTransaction aborted);
   // Removes transaction index entries whose marker is at or after `offset`. The records are not affected.
-  runtime::task<log_result<>> forget_aborted_from(Offset offset);
+  runtime::task<log_result<>> truncate_transaction_index(Offset offset);
   // Fails with corrupt_message if the transaction index is corrupt.
   runtime::task<log_result<std::vector<AbortedTransaction>>> read_aborted();
   // Collects the aborted transactions that overlap [from, upper_bound). Returns true if later segments cannot contain
@@ -138,7 +138,7 @@ class Segment {
   // Kafka creates the indexes of the active segment when it opens a log, so close() must leave them too.
   void expect_indexes() { expects_indexes_ = true; }
   // Writes pending index entries, and returns the files to sync to make the segment durable.
-  runtime::task<log_result<std::vector<runtime::FilePtr>>> settle(const LogConfig& config);
+  runtime::task<log_result<std::vector<runtime::FilePtr>>> prepare_flush(const LogConfig& config);
   runtime::task<log_result<runtime::FilePtr>> log_file();
 
   // Rebuilds the offset and time indexes, skipping quarantined ranges. Does not modify the log file. Returns false if
@@ -151,11 +151,11 @@ class Segment {
   runtime::task<log_result<>> finish_recovery();
   // resume_indexes() loads the active segment's indexes after a process crash, as far as they were written and match
   // the log. It returns the batch at which recovery must resume, or position 0 if there is no usable entry.
-  struct IndexedTo {
+  struct ResumePoint {
     Offset base_offset;
     uint32_t position = 0;
   };
-  runtime::task<log_result<IndexedTo>> resume_indexes();
+  runtime::task<log_result<ResumePoint>> resume_indexes();
   // Loads both indexes so that prepare_flush() includes them.
   runtime::task<log_result<>> load_indexes();
   [[nodiscard]] bool can_hold(Offset offset) const {
@@ -163,7 +163,7 @@ class Segment {
   }
   // Whether `offset` overflows the relative index offset. Compaction in old Kafka versions created such segments
   // (KAFKA-6264).
-  [[nodiscard]] bool is_overflown_by(Offset offset) const { return offset - base_offset_ > INT32_MAX; }
+  [[nodiscard]] bool overflows_index(Offset offset) const { return offset - base_offset_ > INT32_MAX; }
 
   // Renames the existing files to `stage`, the log first.
   runtime::task<log_result<>> change_stage(FileStage stage);
@@ -180,15 +180,15 @@ class Segment {
   runtime::task<log_result<>> remove_files();
 
  private:
-  runtime::task<log_result<>> need_offset_index();
-  runtime::task<log_result<>> need_time_index();
+  runtime::task<log_result<>> ensure_offset_index();
+  runtime::task<log_result<>> ensure_time_index();
   // Returns null if no complete batch starts at `position`.
   runtime::task<log_result<std::optional<protocol::RecordBatchHeader>>> header_at(uint32_t position);
-  runtime::task<log_result<std::optional<BatchPlace>>> find_to_truncate(Offset offset);
-  runtime::task<log_result<std::optional<BatchPlace>>> find(Offset offset, bool is_strict);
-  [[nodiscard]] log_result<uint32_t> begin_beside_damage(Offset offset, uint32_t near) const;
-  runtime::task<log_result<bool>> index_stretch(uint32_t begin, uint32_t end, const LogConfig& config);
-  void note_batch(const protocol::RecordBatchHeader& batch, uint32_t position, uint32_t index_interval_bytes);
+  runtime::task<log_result<std::optional<BatchLocation>>> find_to_truncate(Offset offset);
+  runtime::task<log_result<std::optional<BatchLocation>>> find(Offset offset, bool is_strict);
+  [[nodiscard]] log_result<uint32_t> scan_start_after_corruption(Offset offset, uint32_t position) const;
+  runtime::task<log_result<bool>> index_range(uint32_t begin, uint32_t end, const LogConfig& config);
+  void index_batch(const protocol::RecordBatchHeader& batch, uint32_t position, uint32_t index_interval_bytes);
   runtime::task<log_result<>> write_indexes(uint32_t full_size_bytes);
 
   const std::string& directory_;
@@ -202,13 +202,13 @@ class Segment {
   TransactionIndex transaction_index_;
   SegmentTrust trust_;
   SegmentLayout layout_;
-  int64_t expected_max_timestamp_ms_ = SegmentFacts::unknown_timestamp;
+  int64_t expected_max_timestamp_ms_ = SegmentSummary::unknown_timestamp;
   int64_t modified_until_ms_;  // a later modification time indicates an external write
-  int64_t reviewed_ms_ = -1;
-  int64_t newest_appends_ms_ = -1;            // appends are grouped into periods; start time of the latest
-  uint32_t newest_appends_from_ = 0;          // start position of the latest period
-  uint32_t recent_appends_from_ = 0;          // start position of the previous period
-  std::optional<uint64_t> wrong_size_bytes_;  // last unexpected file size observed
+  int64_t last_stat_ms_ = -1;
+  int64_t newest_appends_ms_ = -1;                 // appends are grouped into periods; start time of the latest
+  uint32_t newest_appends_from_ = 0;               // start position of the latest period
+  uint32_t recent_appends_from_ = 0;               // start position of the previous period
+  std::optional<uint64_t> unexpected_size_bytes_;  // last unexpected file size observed
   bool is_suspect_ = false;
   bool was_modified_ = false;  // by another process, or apparently so because of file server clock skew
   int64_t trusted_since_ms_;
@@ -219,7 +219,7 @@ class Segment {
   bool expects_indexes_ = false;
   std::optional<int64_t> first_timestamp_ms_;     // cached timestamp of the first batch
   std::optional<TimestampOffset> max_timestamp_;  // loaded lazily
-  std::optional<BatchPlace> newest_batch_;        // last appended batch; fast path for tail reads
+  std::optional<BatchLocation> newest_batch_;     // last appended batch; fast path for tail reads
 };
 
 using SegmentPtr = std::shared_ptr<Segment>;

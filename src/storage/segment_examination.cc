@@ -18,20 +18,21 @@ namespace {
 
 constexpr uint64_t page_bytes = 4096;
 
-class Walk {
+class SegmentVerifier {
  public:
-  Walk(runtime::Environment& environment, SegmentPtr segment, Offset limit, const ExaminationTerms& terms)
+  SegmentVerifier(runtime::Environment& environment, SegmentPtr segment, Offset limit,
+                  const SegmentVerificationOptions& options)
       : environment_(environment),
         segment_(std::move(segment)),
         limit_(limit),
-        terms_(terms),
+        options_(options),
         expected_(segment_->layout()),
         next_(segment_->base_offset()) {
-    found_.layout = SegmentLayout::of_empty(next_);
-    found_.size_bytes = segment_->size_bytes();
+    result_.layout = SegmentLayout::of_empty(next_);
+    result_.size_bytes = segment_->size_bytes();
   }
 
-  task<log_result<Examination>> run(bool is_active) {
+  task<log_result<SegmentVerificationResult>> run(bool is_active) {
     MOLDAU_CO_TRY(file_, co_await segment_->log_file());
     Bytes offsets, times, transactions;
     if (!is_active) {
@@ -39,9 +40,9 @@ class Walk {
       MOLDAU_CO_TRY(times, co_await index_bytes(FileKind::time_index));
       MOLDAU_CO_TRY(transactions, co_await index_bytes(FileKind::transaction_index));
     }
-    if (terms_.indexes_have_room) {
-      offsets.resize(without_room(offsets, OffsetIndex::entry_size).size());
-      times.resize(without_room(times, TimeIndex::entry_size).size());
+    if (options_.indexes_are_preallocated) {
+      offsets.resize(without_preallocation(offsets, OffsetIndex::entry_size).size());
+      times.resize(without_preallocation(times, TimeIndex::entry_size).size());
     }
     IndexCheck indexes(segment_->base_offset(), std::move(offsets), std::move(times));
     uint64_t position = 0;
@@ -51,90 +52,93 @@ class Walk {
         next_ = (*first)->last_offset + 1;
       }
     }
-    while (position < found_.size_bytes) {
+    while (position < result_.size_bytes) {
       BatchCheck check({.begin = position,
-                        .stop = found_.size_bytes,
-                        .size = found_.size_bytes,
-                        .least = next_,
+                        .stop = result_.size_bytes,
+                        .size = result_.size_bytes,
+                        .min_offset = next_,
                         .limit = limit_,
-                        .epochs = expected_.is_dense ? &terms_.epochs : nullptr},
+                        .epochs = expected_.is_dense ? &options_.epochs : nullptr},
                        [&](const RecordBatchHeader& batch, uint64_t at) {
-                         indexes.take(batch, at);
-                         note_layout(batch, static_cast<uint32_t>(at));
+                         indexes.add_batch(batch, at);
+                         record_layout(batch, static_cast<uint32_t>(at));
                        });
-      MOLDAU_CO_TRY(const bool goes_on, co_await feed(check));
-      if (!goes_on) co_return std::move(found_);
+      MOLDAU_CO_TRY(const bool should_continue, co_await feed(check));
+      if (!should_continue) co_return std::move(result_);
       next_ = check.next_offset();
-      if (!check.is_damaged()) break;
-      MOLDAU_CO_TRY(const std::optional<Place> place, co_await find_next(check));
-      if (is_stopped_) co_return std::move(found_);
-      const Place after = place.value_or(Place{found_.size_bytes, limit_});
-      found_.damage.push_back({static_cast<uint32_t>(check.sound_end()), static_cast<uint32_t>(after.position), next_,
-                               std::max(after.first_offset, next_), check.damage()});
+      if (!check.is_corrupt()) break;
+      MOLDAU_CO_TRY(const std::optional<BatchStart> start, co_await find_next(check));
+      if (is_stopped_) co_return std::move(result_);
+      const BatchStart after = start.value_or(BatchStart{result_.size_bytes, limit_});
+      result_.corrupt_ranges.push_back({static_cast<uint32_t>(check.valid_end()), static_cast<uint32_t>(after.position),
+                                        next_, std::max(after.first_offset, next_), check.corruption()});
       position = after.position;
       next_ = std::max(after.first_offset, next_);
     }
-    found_.end_offset = next_;
-    if (const auto lost = indexes.lost_offset(found_.size_bytes, next_, limit_))
-      found_.damage.push_back({found_.size_bytes, found_.size_bytes, next_, limit_,
-                               fmt::format("the end of the file is missing: an index refers to offset {}", *lost)});
+    result_.end_offset = next_;
+    if (const auto lost = indexes.lost_offset(result_.size_bytes, next_, limit_))
+      result_.corrupt_ranges.push_back(
+          {result_.size_bytes, result_.size_bytes, next_, limit_,
+           fmt::format("the end of the file is missing: an index refers to offset {}", *lost)});
     compare_layout(is_active);
     if (!is_active) {
-      indexes.finish(found_.damage, next_, limit_);
-      if (found_.offset_index_fault.empty()) found_.offset_index_fault = indexes.offset_index_fault();
-      if (found_.time_index_fault.empty()) found_.time_index_fault = indexes.time_index_fault();
-      if (found_.transaction_index_fault.empty())
-        found_.transaction_index_fault = transaction_index_fault(transactions, segment_->base_offset(), limit_);
+      indexes.finish(result_.corrupt_ranges, next_, limit_);
+      if (result_.offset_index_error.empty()) result_.offset_index_error = indexes.offset_index_error();
+      if (result_.time_index_error.empty()) result_.time_index_error = indexes.time_index_error();
+      if (result_.transaction_index_error.empty())
+        result_.transaction_index_error = transaction_index_error(transactions, segment_->base_offset(), limit_);
     }
-    found_.is_finished = true;
-    co_return std::move(found_);
+    result_.is_finished = true;
+    co_return std::move(result_);
   }
 
  private:
-  struct Place {
+  struct BatchStart {
     uint64_t position = 0;
     Offset first_offset;
   };
 
-  void note_layout(const RecordBatchHeader& batch, uint32_t at) {
-    found_.layout.add(batch);
-    const LeaderEpoch epoch = terms_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch);
+  void record_layout(const RecordBatchHeader& batch, uint32_t at) {
+    result_.layout.add(batch);
+    const LeaderEpoch epoch = options_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch);
     if (epoch == batch.leader_epoch) return;
-    found_.layout.is_dense = false;
+    result_.layout.is_dense = false;
     // Legacy batches and batches up-converted from them have no leader epoch. A bit flip cannot turn an epoch into -1.
-    if (batch.leader_epoch != no_leader_epoch && ++deviations_ == 1)
-      first_deviation_ = {at, at + static_cast<uint32_t>(batch.size_bytes()), batch.base_offset, batch.next_offset(),
-                          fmt::format("a batch with leader epoch {} instead of {}", batch.leader_epoch, epoch)};
+    if (batch.leader_epoch != no_leader_epoch && ++epoch_mismatches_ == 1)
+      first_epoch_mismatch_ = {at, at + static_cast<uint32_t>(batch.size_bytes()), batch.base_offset,
+                               batch.next_offset(),
+                               fmt::format("a batch with leader epoch {} instead of {}", batch.leader_epoch, epoch)};
   }
 
   void compare_layout(bool is_active) {
-    const uint32_t size = found_.size_bytes;
-    const bool has_its_end =
-        next_ >= expected_.end_offset || (!found_.damage.empty() && found_.damage.back().end == size);
-    const bool has_other_headers = expected_.header_crc != 0 && expected_.header_crc != found_.layout.header_crc;
+    const uint32_t size = result_.size_bytes;
+    const bool reaches_expected_end =
+        next_ >= expected_.end_offset || (!result_.corrupt_ranges.empty() && result_.corrupt_ranges.back().end == size);
+    const bool has_header_mismatch = expected_.header_crc != 0 && expected_.header_crc != result_.layout.header_crc;
     // An externally resized file may have been replaced entirely, so even the batches before the corruption cannot be
     // trusted.
     const std::optional<runtime::FileStamp> stamp = file_->stamp();
     if (segment_->was_replaced() && stamp && (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) &&
-        has_other_headers)
-      found_.damage.clear();
+        has_header_mismatch)
+      result_.corrupt_ranges.clear();
     // A single mismatch indicates a corrupt batch. A wrong epoch history, as in a log copied from another cluster,
     // would cause many.
-    if (found_.damage.empty() && expected_.header_crc == 0 && deviations_ == 1 &&
+    if (result_.corrupt_ranges.empty() && expected_.header_crc == 0 && epoch_mismatches_ == 1 &&
         !MOLDAU_MUTANT("epochs-believed-without-manifest"))
-      found_.damage.push_back(first_deviation_);
+      result_.corrupt_ranges.push_back(first_epoch_mismatch_);
     // With offset gaps, there is no way to tell which batch changed, so quarantine the whole segment.
-    if (found_.damage.empty() && (has_its_end || !expected_.is_dense) && has_other_headers &&
+    if (result_.corrupt_ranges.empty() && (reaches_expected_end || !expected_.is_dense) && has_header_mismatch &&
         !MOLDAU_MUTANT("compacted-headers-believed"))
-      found_.damage.push_back(
+      result_.corrupt_ranges.push_back(
           {0, size, segment_->base_offset(), limit_, "the batch headers differ from those originally written"});
-    else if (!has_its_end && next_ < limit_)
-      found_.damage.push_back({size, size, next_, std::min(expected_.end_offset, limit_), "the records are missing"});
+    else if (!reaches_expected_end && next_ < limit_)
+      result_.corrupt_ranges.push_back(
+          {size, size, next_, std::min(expected_.end_offset, limit_), "the records are missing"});
   }
 
-  std::string& fault_of(FileKind kind) {
-    if (kind == FileKind::offset_index) return found_.offset_index_fault;
-    return kind == FileKind::time_index ? found_.time_index_fault : found_.transaction_index_fault;
+  std::string& index_error_of(FileKind kind) {
+    if (kind == FileKind::offset_index) return result_.offset_index_error;
+    return kind == FileKind::time_index ? result_.time_index_error : result_.transaction_index_error;
   }
 
   task<log_result<Bytes>> index_bytes(FileKind kind) {
@@ -142,31 +146,32 @@ class Walk {
     if (bytes) co_return std::move(*bytes);
     const int number = bytes.error().error_number;
     if (number != ENOENT && number != EIO) co_return fail(Error(bytes.error()));
-    const bool is_needed = found_.size_bytes > 0 && kind != FileKind::transaction_index;
-    if (is_needed || number == EIO) fault_of(kind) = number == ENOENT ? "it is missing" : bytes.error().message();
+    const bool is_needed = result_.size_bytes > 0 && kind != FileKind::transaction_index;
+    if (is_needed || number == EIO) index_error_of(kind) = number == ENOENT ? "it is missing" : bytes.error().message();
     co_return Bytes{};
   }
 
   // Applies the throttle. Returns false if verification was canceled.
   task<bool> may_read(uint64_t bytes) {
-    is_stopped_ = terms_.should_stop && terms_.should_stop();
+    is_stopped_ = options_.should_stop && options_.should_stop();
     if (is_stopped_) co_return false;
-    if (terms_.throttle) co_await terms_.throttle(bytes);
-    found_.bytes_read += bytes;
+    if (options_.throttle) co_await options_.throttle(bytes);
+    result_.bytes_read += bytes;
     co_return true;
   }
 
   // Reads into block_. On EIO, reads the pages before the unreadable one. Returns 0 at end of file or if no page is
   // readable.
-  task<log_result<size_t>> read_block(uint64_t at, uint64_t wanted) {
-    block_.resize(wanted);
+  task<log_result<size_t>> read_block(uint64_t at, uint64_t read_size) {
+    block_.resize(read_size);
     is_unreadable_ = false;
-    auto got = terms_.leaves_cache ? co_await file_->read_once_at(at, block_) : co_await file_->read_at(at, block_);
-    if (got) co_return *got;
-    if (got.error().error_number != EIO) co_return fail(Error(got.error()));
+    auto bytes_read =
+        options_.drops_page_cache ? co_await file_->read_once_at(at, block_) : co_await file_->read_at(at, block_);
+    if (bytes_read) co_return *bytes_read;
+    if (bytes_read.error().error_number != EIO) co_return fail(Error(bytes_read.error()));
     uint64_t done = 0;
-    while (done < wanted) {
-      const uint64_t part = std::min(wanted - done, page_bytes - (at + done) % page_bytes);
+    while (done < read_size) {
+      const uint64_t part = std::min(read_size - done, page_bytes - (at + done) % page_bytes);
       const auto piece = co_await file_->read_at(at + done, MutableByteView(block_).subspan(done, part));
       if (!piece || *piece < part) break;
       done += part;
@@ -177,42 +182,44 @@ class Walk {
 
   // Feeds `check` until it is done or detects corruption. Returns false if verification was canceled.
   task<log_result<bool>> feed(BatchCheck& check) {
-    bool wants_more = true;
-    while (wants_more) {
-      const uint64_t at = check.taken_end();
-      const uint64_t wanted = std::min<uint64_t>(terms_.block_bytes, found_.size_bytes - at);
-      if (wanted == 0) break;
-      if (!co_await may_read(wanted)) co_return false;
-      MOLDAU_CO_TRY(const size_t got, co_await read_block(at, wanted));
-      if (got == 0 && is_unreadable_) check.fail("disk read error");
-      if (got == 0) break;
-      co_await environment_.run_off_shard([&] { wants_more = check.take(ByteView(block_).first(got)); });
+    bool needs_more = true;
+    while (needs_more) {
+      const uint64_t at = check.consumed_end();
+      const uint64_t read_size = std::min<uint64_t>(options_.block_bytes, result_.size_bytes - at);
+      if (read_size == 0) break;
+      if (!co_await may_read(read_size)) co_return false;
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await read_block(at, read_size));
+      if (bytes_read == 0 && is_unreadable_) check.fail("disk read error");
+      if (bytes_read == 0) break;
+      co_await environment_.run_off_shard([&] { needs_more = check.consume(ByteView(block_).first(bytes_read)); });
     }
     check.finish();
     co_return true;
   }
 
   // Finds the first intact batch after the corruption. Returns null if the segment has none.
-  task<log_result<std::optional<Place>>> find_next(const BatchCheck& check) {
-    if (MOLDAU_MUTANT("quarantine-forgets-end")) co_return std::optional<Place>{};
-    const uint64_t begin = check.sound_end();
+  task<log_result<std::optional<BatchStart>>> find_next(const BatchCheck& check) {
+    if (MOLDAU_MUTANT("quarantine-forgets-end")) co_return std::optional<BatchStart>{};
+    const uint64_t begin = check.valid_end();
     // If only the payload is corrupt, the batch length still points to the next batch.
-    if (const auto& claimed = check.claimed(); claimed && begin + claimed->size_bytes() < found_.size_bytes) {
-      const uint64_t end = begin + claimed->size_bytes();
+    if (const auto& corrupt_header = check.corrupt_header();
+        corrupt_header && begin + corrupt_header->size_bytes() < result_.size_bytes) {
+      const uint64_t end = begin + corrupt_header->size_bytes();
       MOLDAU_CO_TRY(const auto following, co_await batch_at(end, false));
-      if (following && (claimed->magic < 2 || following->first_offset == claimed->next_offset())) co_return following;
+      if (following && (corrupt_header->magic < 2 || following->first_offset == corrupt_header->next_offset()))
+        co_return following;
     }
     // Bound the search, so that nested batch-like byte patterns cannot keep it running indefinitely.
-    const uint64_t most_bytes = found_.bytes_read + 8 * uint64_t{found_.size_bytes} + (64U << 20);
-    for (uint64_t from = begin + 1; from < found_.size_bytes && found_.bytes_read < most_bytes;) {
-      MOLDAU_CO_TRY(const std::optional<uint64_t> candidate, co_await find_front(from));
+    const uint64_t max_bytes = result_.bytes_read + 8 * uint64_t{result_.size_bytes} + (64U << 20);
+    for (uint64_t from = begin + 1; from < result_.size_bytes && result_.bytes_read < max_bytes;) {
+      MOLDAU_CO_TRY(const std::optional<uint64_t> candidate, co_await find_header_candidate(from));
       if (!candidate) break;
-      MOLDAU_CO_TRY(const auto place, co_await batch_at(*candidate, true));
-      if (place) co_return place;
+      MOLDAU_CO_TRY(const auto start, co_await batch_at(*candidate, true));
+      if (start) co_return start;
       if (is_stopped_) break;
       from = *candidate + 1;
     }
-    co_return std::optional<Place>{};
+    co_return std::optional<BatchStart>{};
   }
 
   [[nodiscard]] bool may_begin_batch(const std::byte* at, uint64_t position) const {
@@ -221,21 +228,21 @@ class Walk {
     const auto length = load_be<int32_t>(at + 8);
     const auto magic = load_be<int8_t>(at + 16);
     return length >= 14 && magic >= 0 && magic <= 2 &&
-           position + protocol::batch_overhead_bytes + static_cast<uint32_t>(length) <= found_.size_bytes;
+           position + protocol::batch_overhead_bytes + static_cast<uint32_t>(length) <= result_.size_bytes;
   }
 
   // Returns the first position at or after `from` that could start a batch header.
-  task<log_result<std::optional<uint64_t>>> find_front(uint64_t from) {
-    while (from + protocol::batch_up_to_magic_bytes <= found_.size_bytes) {
-      const uint64_t wanted = std::min<uint64_t>(terms_.block_bytes, found_.size_bytes - from);
-      if (!co_await may_read(wanted)) co_return std::optional<uint64_t>{};
-      MOLDAU_CO_TRY(const size_t got, co_await read_block(from, wanted));
-      if (got < protocol::batch_up_to_magic_bytes && is_unreadable_) {
-        from = ((from + got) / page_bytes + 1) * page_bytes;
+  task<log_result<std::optional<uint64_t>>> find_header_candidate(uint64_t from) {
+    while (from + protocol::batch_up_to_magic_bytes <= result_.size_bytes) {
+      const uint64_t read_size = std::min<uint64_t>(options_.block_bytes, result_.size_bytes - from);
+      if (!co_await may_read(read_size)) co_return std::optional<uint64_t>{};
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await read_block(from, read_size));
+      if (bytes_read < protocol::batch_up_to_magic_bytes && is_unreadable_) {
+        from = ((from + bytes_read) / page_bytes + 1) * page_bytes;
         continue;
       }
-      if (got < protocol::batch_up_to_magic_bytes) co_return std::optional<uint64_t>{};
-      const size_t last = got - protocol::batch_up_to_magic_bytes;
+      if (bytes_read < protocol::batch_up_to_magic_bytes) co_return std::optional<uint64_t>{};
+      const size_t last = bytes_read - protocol::batch_up_to_magic_bytes;
       std::optional<uint64_t> found;
       co_await environment_.run_off_shard([&] {
         for (size_t i = 0; i <= last && !found; ++i)
@@ -249,44 +256,45 @@ class Walk {
 
   // Checks for an intact batch at `position`. With `needs_successor`, another batch header or the end of the file must
   // follow it.
-  task<log_result<std::optional<Place>>> batch_at(uint64_t position, bool needs_follower) {
+  task<log_result<std::optional<BatchStart>>> batch_at(uint64_t position, bool needs_successor) {
     std::optional<RecordBatchHeader> batch;
     BatchCheck check(
-        {.begin = position, .stop = position + 1, .size = found_.size_bytes, .least = next_, .limit = limit_},
+        {.begin = position, .stop = position + 1, .size = result_.size_bytes, .min_offset = next_, .limit = limit_},
         [&](const RecordBatchHeader& header, uint64_t) { batch = header; });
-    MOLDAU_CO_TRY(const bool goes_on, co_await feed(check));
-    if (!goes_on || !batch || (needs_follower && check.is_damaged())) co_return std::optional<Place>{};
-    Place place{position, batch->base_offset};
+    MOLDAU_CO_TRY(const bool should_continue, co_await feed(check));
+    if (!should_continue || !batch || (needs_successor && check.is_corrupt())) co_return std::optional<BatchStart>{};
+    BatchStart start{position, batch->base_offset};
     if (batch->magic < 2) {
       Bytes bytes(batch->size_bytes());
-      MOLDAU_CO_TRY(const size_t got, co_await file_->read_at(position, bytes));
-      if (got < bytes.size()) co_return std::optional<Place>{};
-      if (const auto first = protocol::first_offset_in_any_magic(bytes)) place.first_offset = std::max(*first, next_);
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await file_->read_at(position, bytes));
+      if (bytes_read < bytes.size()) co_return std::optional<BatchStart>{};
+      if (const auto first = protocol::first_offset_any_magic(bytes)) start.first_offset = std::max(*first, next_);
     }
-    co_return place;
+    co_return start;
   }
 
   runtime::Environment& environment_;
   SegmentPtr segment_;
   Offset limit_;
-  const ExaminationTerms& terms_;
+  const SegmentVerificationOptions& options_;
   FilePtr file_;
   SegmentLayout expected_;
   Offset next_;
   Bytes block_;
   bool is_stopped_ = false;
   bool is_unreadable_ = false;  // the last read_block() stopped at an unreadable page
-  Examination found_;
-  size_t deviations_ = 0;  // batches that do not match the leader epoch history
-  DamagedRange first_deviation_;
+  SegmentVerificationResult result_;
+  size_t epoch_mismatches_ = 0;  // batches that do not match the leader epoch history
+  CorruptRange first_epoch_mismatch_;
 };
 
 }  // namespace
 
-task<log_result<Examination>> examine_segment(runtime::Environment& environment, SegmentPtr segment, Offset limit,
-                                              bool is_active, const ExaminationTerms& terms) {
-  Walk walk(environment, std::move(segment), limit, terms);
-  co_return co_await walk.run(is_active);
+task<log_result<SegmentVerificationResult>> verify_full_segment(runtime::Environment& environment, SegmentPtr segment,
+                                                                Offset limit, bool is_active,
+                                                                const SegmentVerificationOptions& options) {
+  SegmentVerifier verifier(environment, std::move(segment), limit, options);
+  co_return co_await verifier.run(is_active);
 }
 
 }  // namespace moldau::storage

@@ -22,8 +22,8 @@ task<log_result<>> Segment::change_stage(FileStage stage) {
 }
 
 task<log_result<>> Segment::keep_readable() {
-  MOLDAU_CO_CHECK(co_await need_offset_index());
-  MOLDAU_CO_CHECK(co_await need_time_index());
+  MOLDAU_CO_CHECK(co_await ensure_offset_index());
+  MOLDAU_CO_CHECK(co_await ensure_time_index());
   MOLDAU_CO_CHECK(co_await max_timestamp());
   MOLDAU_CO_TRY(const FilePtr log, co_await log_file());
   log_.keep_open();

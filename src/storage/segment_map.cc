@@ -14,9 +14,9 @@ SegmentPtr higher_segment(const SegmentMap& segments, Offset base_offset) {
 
 std::vector<SegmentPtr> segments_between(const SegmentMap& segments, Offset from, Offset to) {
   std::vector<SegmentPtr> found;
-  auto at = segments.upper_bound(from);
-  if (at != segments.begin()) --at;
-  for (; at != segments.end() && at->first < to; ++at) found.push_back(at->second);
+  auto it = segments.upper_bound(from);
+  if (it != segments.begin()) --it;
+  for (; it != segments.end() && it->first < to; ++it) found.push_back(it->second);
   return found;
 }
 
@@ -27,9 +27,9 @@ std::vector<SegmentPtr> all_segments(const SegmentMap& segments) {
   return found;
 }
 
-bool holds(const SegmentMap& segments, const SegmentPtr& segment) {
-  const auto at = segments.find(segment->base_offset());
-  return at != segments.end() && at->second == segment;
+bool contains_segment(const SegmentMap& segments, const SegmentPtr& segment) {
+  const auto it = segments.find(segment->base_offset());
+  return it != segments.end() && it->second == segment;
 }
 
 }  // namespace moldau::storage

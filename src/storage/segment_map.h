@@ -21,6 +21,6 @@ using SegmentMap = std::map<Offset, SegmentPtr>;
 [[nodiscard]] std::vector<SegmentPtr> segments_between(const SegmentMap& segments, Offset from, Offset to);
 [[nodiscard]] std::vector<SegmentPtr> all_segments(const SegmentMap& segments);
 // Whether the map still contains this exact segment object. Compaction may have replaced it.
-[[nodiscard]] bool holds(const SegmentMap& segments, const SegmentPtr& segment);
+[[nodiscard]] bool contains_segment(const SegmentMap& segments, const SegmentPtr& segment);
 
 }  // namespace moldau::storage

@@ -30,7 +30,7 @@ task<void> append_at(Log& log, int64_t timestamp_ms) {
 }
 
 // Checks timestamp lookups for the first `count` records, which are one millisecond apart.
-task<void> expect_times(Log& log, int count) {
+task<void> expect_timestamp_lookups(Log& log, int count) {
   for (int i = 0; i < count; ++i) {
     const auto found = co_await log.offset_for_timestamp(first_ms + i);
     EXPECT_TRUE(found && *found && (*found)->offset == Offset(i)) << "record " << i;
@@ -43,7 +43,7 @@ struct FlushedLogWorld : SimulatedLogWorld {
 
 TEST(SimulatedLog, acknowledged_record_survives_process_crash) {
   SimulatedLogWorld world(1);
-  world.tell([](Log& log) { return append_at(log, first_ms); });
+  world.run_until_idle([](Log& log) { return append_at(log, first_ms); });
   world.kill();
   world.run([](Log& log) -> task<void> {
     EXPECT_EQ(log.log_end_offset(), Offset(1));
@@ -54,15 +54,15 @@ TEST(SimulatedLog, acknowledged_record_survives_process_crash) {
 // Unsynced data can survive a power loss by chance, so inspect the durable disk state directly.
 TEST(SimulatedLog, flush_messages_makes_record_and_directory_entry_durable_before_ack) {
   FlushedLogWorld world(1);
-  world.node.disk_faults.later = 1;
+  world.node.disk_faults.deferred = 1;
   world.options.config.segment_bytes = 100;  // one batch
   world.run([&](Log& log) -> task<void> {
     for (int i = 0; i < 3; ++i) {
       co_await append_at(log, first_ms + i);
       runtime::simulated::InodePtr directory;
       EXPECT_EQ(world.node.disk.find("/data/t-0", directory), 0);
-      const auto segment = directory->kept_entries.find(file_name(Offset(i), FileKind::log));
-      const size_t kept_bytes = segment == directory->kept_entries.end() ? 0 : segment->second->kept.size();
+      const auto segment = directory->durable_entries.find(file_name(Offset(i), FileKind::log));
+      const size_t kept_bytes = segment == directory->durable_entries.end() ? 0 : segment->second->durable.size();
       EXPECT_EQ(kept_bytes, batch_at(first_ms).size()) << "record " << i;
     }
   });
@@ -73,21 +73,21 @@ TEST(SimulatedLog, timestamp_lookup_finds_rolled_segment_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
-    const bool writes_on = seed % 2 == 0;
+    const bool appends_after_roll = seed % 2 == 0;
     Offset recovery_point(0);
-    world.tell([&](Log& log) -> task<void> {
+    world.run_until_idle([&](Log& log) -> task<void> {
       for (int i = 0; i < 5; ++i) co_await append_at(log, first_ms + i);
-      if (!writes_on) recovery_point = log.recovery_point();
+      if (!appends_after_roll) recovery_point = log.recovery_point();
       EXPECT_TRUE(co_await log.roll());
-      if (!writes_on) co_return;
+      if (!appends_after_roll) co_return;
       co_await append_at(log, first_ms + 5);
       recovery_point = log.recovery_point();
     });
     world.cut_power();
     world.options.recovery_point = recovery_point;
-    world.run([writes_on](Log& log) -> task<void> {
-      EXPECT_EQ(log.log_end_offset(), Offset(writes_on ? 6 : 5));
-      co_await expect_times(log, 5);
+    world.run([appends_after_roll](Log& log) -> task<void> {
+      EXPECT_EQ(log.log_end_offset(), Offset(appends_after_roll ? 6 : 5));
+      co_await expect_timestamp_lookups(log, 5);
     });
   }
 }
@@ -97,22 +97,22 @@ TEST(SimulatedLog, timestamp_lookup_finds_segment_rolled_during_flush_after_powe
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.node.disk_faults = {.later = 1, .latency_us_max = 20'000, .slow = 0};
+    world.node.disk_faults = {.deferred = 1, .max_latency_us = 20'000, .slow = 0};
     Offset recovery_point(0);
-    world.tell([&](Log& log) -> task<void> {
+    world.run_until_idle([&](Log& log) -> task<void> {
       for (int i = 0; i < 2; ++i) co_await append_at(log, first_ms + i);
-      runtime::Scope beside;
-      beside.spawn([](Log& flushed) -> task<void> { EXPECT_TRUE(co_await flushed.flush()); }(log));
+      runtime::Scope concurrent;
+      concurrent.spawn([](Log& target) -> task<void> { EXPECT_TRUE(co_await target.flush()); }(log));
       co_await runtime::sleep_ms(static_cast<int64_t>(seed % 30));
       EXPECT_TRUE(co_await log.roll());
-      co_await beside.join();
+      co_await concurrent.join();
       co_await append_at(log, first_ms + 2);
       EXPECT_TRUE(co_await log.flush());
       recovery_point = log.recovery_point();
     });
     world.cut_power();
     world.options.recovery_point = recovery_point;
-    world.run([](Log& log) { return expect_times(log, 3); });
+    world.run([](Log& log) { return expect_timestamp_lookups(log, 3); });
   }
 }
 
@@ -121,20 +121,20 @@ TEST(SimulatedLog, timestamp_lookup_succeeds_with_concurrent_reads) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.node.disk_faults = {.later = 1, .latency_us_max = 3000, .slow = 0};
-    world.tell([](Log& log) -> task<void> {
+    world.node.disk_faults = {.deferred = 1, .max_latency_us = 3000, .slow = 0};
+    world.run_until_idle([](Log& log) -> task<void> {
       for (int i = 0; i < 20; ++i) co_await append_at(log, first_ms + i);
     });
     world.kill();
     world.run([seed](Log& log) -> task<void> {
       co_await append_at(log, first_ms + 20);
-      runtime::Scope beside;
-      beside.spawn([](Log& read, int64_t pause_ms) -> task<void> {
-        co_await runtime::sleep_ms(pause_ms);
+      runtime::Scope concurrent;
+      concurrent.spawn([](Log& read, int64_t delay_ms) -> task<void> {
+        co_await runtime::sleep_ms(delay_ms);
         EXPECT_TRUE(co_await read.read(Offset(0), 1, true, ReadIsolation::log_end));
       }(log, static_cast<int64_t>(seed % 6)));
-      co_await expect_times(log, 1);
-      co_await beside.join();
+      co_await expect_timestamp_lookups(log, 1);
+      co_await concurrent.join();
     });
   }
 }
@@ -168,7 +168,7 @@ TEST(SimulatedLog, data_from_failed_flush_is_made_durable_before_being_served) {
     FlushedLogWorld world(seed);
     bool has_failed = false;
     Offset recovery_point(0);
-    world.tell([&](Log& log) -> task<void> {
+    world.run_until_idle([&](Log& log) -> task<void> {
       for (int i = 0; i < 5; ++i) {
         co_await append_at(log, first_ms + i);
         if (i == 2) EXPECT_TRUE(co_await log.roll());
@@ -186,17 +186,17 @@ TEST(SimulatedLog, data_from_failed_flush_is_made_durable_before_being_served) {
     });
     world.options.recovery_point = recovery_point;
     world.options.had_failed_flush = has_failed;
-    Offset shown(0);
-    world.tell([&](Log& log) -> task<void> {
+    Offset visible_end(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
       co_await append_at(log, first_ms + 6);
-      shown = log.log_end_offset();
+      visible_end = log.log_end_offset();
     });
-    EXPECT_EQ(shown, Offset(7));
+    EXPECT_EQ(visible_end, Offset(7));
     world.cut_power();
     world.options.had_failed_flush = false;
     world.run([&](Log& log) -> task<void> {
-      EXPECT_EQ(log.log_end_offset(), shown);
-      co_await expect_times(log, 7);
+      EXPECT_EQ(log.log_end_offset(), visible_end);
+      co_await expect_timestamp_lookups(log, 7);
     });
   }
 }
@@ -212,7 +212,7 @@ TEST(SimulatedLog, flush_failure_just_before_crash_is_seen_at_next_startup) {
       EXPECT_TRUE(co_await keep_run_file_open(environment.files(), health));
       const auto file = co_await environment.files().open("/data/file", runtime::OpenMode::create);
       EXPECT_TRUE(file);
-      world.node.disk_faults.later = 1;
+      world.node.disk_faults.deferred = 1;
       world.node.disk_faults.fail_next_syncs = 1;
       const auto synced = co_await (*file)->sync();
       EXPECT_FALSE(synced);
@@ -230,16 +230,16 @@ TEST(SimulatedLog, flush_failure_just_before_crash_is_seen_at_next_startup) {
 // A log is deleted before a group commit round has synced its directory. This is not a disk failure.
 TEST(SimulatedLog, commit_of_deleted_log_does_not_take_directory_offline) {
   struct Member : CommitMember {
-    explicit Member(Log& of) : log(of) {}
+    explicit Member(Log& target) : log(target) {}
     [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
     void on_commit(const log_result<>&) override {}
     Log& log;
   };
-  int renamed_meanwhile = 0;
+  int renamed_during_commit = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.node.disk_faults.later = 1;
+    world.node.disk_faults.deferred = 1;
     world.run([&](Log& log) -> task<void> {
       const DirectoryHealthPtr health = log.health();
       MetricRegistry metrics;
@@ -251,12 +251,12 @@ TEST(SimulatedLog, commit_of_deleted_log_does_not_take_directory_offline) {
       commits.request(std::make_shared<Member>(log));
       for (int i = 0; i < 3; ++i) co_await runtime::yield();
       EXPECT_TRUE(co_await log.rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
-      renamed_meanwhile += metrics.counter("rounds", "").value() == 0 ? 1 : 0;
+      renamed_during_commit += metrics.counter("rounds", "").value() == 0 ? 1 : 0;
       co_await commits.stop();
       EXPECT_FALSE(health->is_offline());
     });
   }
-  EXPECT_GT(renamed_meanwhile, 0);
+  EXPECT_GT(renamed_during_commit, 0);
 }
 
 // Closing writes the remaining index entries and producer state. Both must be durable, because the clean shutdown
@@ -289,7 +289,7 @@ TEST(SimulatedLog, clean_shutdown_survives_power_loss) {
     world.options.had_clean_shutdown = true;
     world.run([](Log& log) -> task<void> {
       EXPECT_EQ(log.log_end_offset(), Offset(5));
-      co_await expect_times(log, 5);
+      co_await expect_timestamp_lookups(log, 5);
       const ProducerEntry* producer = log.producers().find(ProducerId(7));
       EXPECT_TRUE(producer != nullptr && producer->last_sequence() == 4);
     });
@@ -297,7 +297,7 @@ TEST(SimulatedLog, clean_shutdown_survives_power_loss) {
 }
 
 // Reads from the log start offset and looks up timestamps until stopped. Concurrently deleted offsets are out of range.
-task<void> read_on(Log& log, const bool& stop) {
+task<void> read_until_stopped(Log& log, const bool& stop) {
   while (!stop) {
     const auto read = co_await log.read(log.log_start_offset(), 1000, true, ReadIsolation::high_watermark);
     EXPECT_TRUE(read || read.error().code == protocol::ErrorCode::offset_out_of_range);
@@ -311,12 +311,12 @@ TEST(SimulatedLog, retention_fails_concurrent_reads_only_for_deleted_offsets) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.open_files_max = 4;
+    world.max_open_files = 4;
     world.options.config.retention_bytes = 1;
     world.run([](Log& log) -> task<void> {
       bool stop = false;
       runtime::Scope readers;
-      for (int i = 0; i < 3; ++i) readers.spawn(read_on(log, stop));
+      for (int i = 0; i < 3; ++i) readers.spawn(read_until_stopped(log, stop));
       for (int i = 0; i < 12; ++i) {
         co_await append_at(log, first_ms + i);
         log.update_high_watermark(log.log_end_offset());
@@ -368,11 +368,11 @@ TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
     });
     world.options.recovery_point = world.options.high_watermark = Offset(12);
     world.options.had_clean_shutdown = true;
-    world.open_files_max = 4;
+    world.max_open_files = 4;
     world.options.config.retention_ms = -1;
     world.options.config.retention_bytes = 1;
     world.node.disk_faults.slow = 0.2;  // so that segment files are deleted mid-read
-    world.node.disk_faults.slow_us_max = 20'000;
+    world.node.disk_faults.max_slow_us = 20'000;
     world.run([](Log& log) -> task<void> {
       runtime::Scope readers;
       for (int i = 0; i < 12; i += 2)
@@ -385,8 +385,8 @@ TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
 }
 
 // Writes twelve records, one millisecond apart and two per segment, in a separate run, so that nothing is cached.
-void write_in_an_earlier_run(SimulatedLogWorld& world) {
-  world.open_files_max = 4;
+void write_in_previous_run(SimulatedLogWorld& world) {
+  world.max_open_files = 4;
   world.run([](Log& log) -> task<void> {
     for (int i = 0; i < 12; ++i) {
       co_await append_at(log, first_ms + i);
@@ -398,7 +398,7 @@ void write_in_an_earlier_run(SimulatedLogWorld& world) {
 }
 
 // A lookup must succeed regardless of concurrent deletion.
-task<void> expect_answer(Log& log, int64_t timestamp_ms) {
+task<void> expect_lookup_succeeds(Log& log, int64_t timestamp_ms) {
   const auto found = co_await log.offset_for_timestamp(timestamp_ms);
   EXPECT_TRUE(found) << found.error().message;
 }
@@ -407,12 +407,12 @@ TEST(SimulatedLog, timestamp_lookups_succeed_during_retention) {
   for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
-    write_in_an_earlier_run(world);
+    write_in_previous_run(world);
     world.run([](Log& log) -> task<void> {
       runtime::Scope readers;
       for (int i = 0; i < 12; i += 2) {
         for (const int64_t timestamp_ms : {first_ms + i, first_ms + i + 3, max_timestamp})
-          readers.spawn(expect_answer(log, timestamp_ms));
+          readers.spawn(expect_lookup_succeeds(log, timestamp_ms));
         EXPECT_TRUE(co_await log.delete_records_before(Offset(i + 2)));
         EXPECT_TRUE(co_await log.delete_old_segments());
       }
@@ -430,7 +430,7 @@ TEST(SimulatedLog, read_of_deleted_log_does_not_take_directory_offline) {
   for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
-    write_in_an_earlier_run(world);
+    write_in_previous_run(world);
     world.run([](Log& log) -> task<void> {
       const DirectoryHealthPtr health = log.health();
       runtime::Scope readers;
@@ -481,7 +481,7 @@ TEST(SimulatedLog, compacted_log_ends_at_closed_segment_shortened_by_power_loss)
     world.options.config.segment_bytes = 1100;  // two batches, each of which fills a sector
     world.options.config.is_compacted = world.options.keeps_manifest = true;
     world.options.seal.emplace();
-    world.tell([](Log& log) -> task<void> {
+    world.run_until_idle([](Log& log) -> task<void> {
       for (int i = 0; i < 7; ++i) {
         protocol::BatchBuilder builder(protocol::BatchOptions{});
         builder.append(first_ms + i, as_bytes("k"), Bytes(441));
@@ -492,9 +492,9 @@ TEST(SimulatedLog, compacted_log_ends_at_closed_segment_shortened_by_power_loss)
     });
     world.cut_power();
     world.run([&](Log& log) -> task<void> {
-      dropped += world.report.segments_cut > 0 ? 1 : 0;
-      EXPECT_FALSE(log.damage().is_any()) << log.damage_reason();
-      co_await expect_times(log, static_cast<int>(log.log_end_offset().value()));
+      dropped += world.report.segments_dropped > 0 ? 1 : 0;
+      EXPECT_FALSE(log.corruption().is_corrupt()) << log.corruption_reason();
+      co_await expect_timestamp_lookups(log, static_cast<int>(log.log_end_offset().value()));
     });
   }
   EXPECT_GT(dropped, 0);
@@ -506,12 +506,12 @@ TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.node.disk_faults = {.later = 1, .latency_us_max = 2000, .slow = 0};
+    world.node.disk_faults = {.deferred = 1, .max_latency_us = 2000, .slow = 0};
     world.options.config.segment_bytes = 200;  // two batches
     world.options.config.is_compacted = world.options.keeps_manifest = true;
     world.options.seal.emplace();
     bool is_finished = false;
-    world.tell([&](Log& log) -> task<void> {
+    world.run_until_idle([&](Log& log) -> task<void> {
       for (int i = 0; i < records; ++i) {
         protocol::BatchBuilder builder(protocol::BatchOptions{});
         builder.append(first_ms + i, as_bytes(i % 4 == 0 ? std::to_string(i) : "k"), as_bytes("v"));
@@ -520,7 +520,7 @@ TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
       }
     });
     world.kill();
-    world.options.was_only_killed = true;
+    world.options.crashed_without_reboot = true;
     world.start([&](Log& log) -> task<void> {
       log.update_high_watermark(Offset(records));
       EXPECT_TRUE(co_await clean_log(log, {.first_dirty = Offset(0), .first_uncleanable = Offset(records - 1)}, {}));
@@ -530,7 +530,7 @@ TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
     interrupted += is_finished ? 0 : 1;
     world.kill();
     world.run([](Log& log) -> task<void> {
-      EXPECT_FALSE(log.damage().is_any()) << log.damage_reason();
+      EXPECT_FALSE(log.corruption().is_corrupt()) << log.corruption_reason();
       co_return;
     });
   }
@@ -545,7 +545,7 @@ TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
     world.options.config.segment_bytes = 1500;  // two batches
-    world.tell([](Log& log) -> task<void> {
+    world.run_until_idle([](Log& log) -> task<void> {
       for (int i = 0; i < 11; ++i) {
         Bytes batch = batch_at(first_ms + i, 600);
         EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
@@ -553,9 +553,9 @@ TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
     });
     world.cut_power();
     int64_t kept = 0;
-    world.tell([&](Log& log) -> task<void> {
+    world.run_until_idle([&](Log& log) -> task<void> {
       kept = log.log_end_offset().value();
-      dropped += world.report.segments_cut > 0 ? 1 : 0;
+      dropped += world.report.segments_dropped > 0 ? 1 : 0;
       co_await append_at(log, later_ms);
     });
     world.cut_power();
@@ -570,31 +570,31 @@ TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
 
 // Commits as GroupCommit does. Afterwards, all records are guaranteed to be durable.
 task<void> commit(Log& log) {
-  const auto begun = co_await log.begin_commit();
-  EXPECT_TRUE(begun);
-  if (!begun) co_return;
-  for (const runtime::FilePtr& file : begun->files) EXPECT_TRUE(co_await file->sync());
-  if (begun->has_new_files) EXPECT_TRUE(co_await log.environment().files().sync_directory(log.directory()));
-  log.end_commit(*begun);
+  const auto pending = co_await log.begin_commit();
+  EXPECT_TRUE(pending);
+  if (!pending) co_return;
+  for (const runtime::FilePtr& file : pending->files) EXPECT_TRUE(co_await file->sync());
+  if (pending->has_new_files) EXPECT_TRUE(co_await log.environment().files().sync_directory(log.directory()));
+  log.end_commit(*pending);
 }
 
 // Delays the background flush after the roll so that it has no effect.
 task<void> commit_in_new_segment(Log& log, runtime::simulated::DiskFaults& disk) {
-  const auto usual_us = std::exchange(disk.latency_us_max, 60'000'000);
+  const auto saved_latency_us = std::exchange(disk.max_latency_us, 60'000'000);
   EXPECT_TRUE(co_await log.roll());
   co_await runtime::sleep_ms(1);
-  disk.latency_us_max = usual_us;
+  disk.max_latency_us = saved_latency_us;
   co_await append_at(log, first_ms + 1000);
   co_await commit(log);
 }
 
 // A torn tail that recovery truncated must not reappear and cause later committed records to be truncated.
 TEST(SimulatedLog, commit_after_truncated_tail_survives_next_power_loss) {
-  int cut = 0;
+  int truncations = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.tell([](Log& log) -> task<void> {
+    world.run_until_idle([](Log& log) -> task<void> {
       co_await append_at(log, first_ms);
       EXPECT_TRUE(co_await log.flush());
       Bytes batch = batch_at(first_ms + 1, 600);
@@ -602,19 +602,19 @@ TEST(SimulatedLog, commit_after_truncated_tail_survives_next_power_loss) {
     });
     world.cut_power();
     world.options.recovery_point = Offset(1);
-    Offset promised(0);
-    world.tell([&](Log& log) -> task<void> {
-      cut += world.report.bytes_cut > 0 ? 1 : 0;
+    Offset durable_end(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
+      truncations += world.report.bytes_truncated > 0 ? 1 : 0;
       co_await commit_in_new_segment(log, world.node.disk_faults);
-      promised = log.durable_end_offset();
+      durable_end = log.durable_end_offset();
     });
     world.cut_power();
-    world.run([promised](Log& log) -> task<void> {
-      EXPECT_GE(log.log_end_offset(), promised);
+    world.run([durable_end](Log& log) -> task<void> {
+      EXPECT_GE(log.log_end_offset(), durable_end);
       co_return;
     });
   }
-  EXPECT_GT(cut, 0);
+  EXPECT_GT(truncations, 0);
 }
 
 // A failed append truncates its partial write, which must not reappear and invalidate later committed records.
@@ -622,28 +622,28 @@ TEST(SimulatedLog, commit_after_failed_append_survives_next_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    Offset promised(0);
-    world.tell([&](Log& log) -> task<void> {
+    Offset durable_end(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
       co_await append_at(log, first_ms);
       co_await commit(log);
       world.node.disk.capacity_bytes = world.node.disk.used_bytes() + 300;
-      world.node.disk_faults.written_back = 0.5;
+      world.node.disk_faults.early_writeback = 0.5;
       Bytes batch = batch_at(first_ms + 1, 600);
       EXPECT_FALSE(co_await log.append_as_leader({.records = batch}));
       world.node.disk.capacity_bytes = UINT64_MAX;
       co_await commit_in_new_segment(log, world.node.disk_faults);
-      promised = log.durable_end_offset();
+      durable_end = log.durable_end_offset();
     });
     world.cut_power();
-    world.run([promised](Log& log) -> task<void> {
-      EXPECT_EQ(log.log_end_offset(), promised);
+    world.run([durable_end](Log& log) -> task<void> {
+      EXPECT_EQ(log.log_end_offset(), durable_end);
       co_return;
     });
   }
 }
 
 struct SoleMember : CommitMember {
-  explicit SoleMember(Log& of) : log(of) {}
+  explicit SoleMember(Log& target) : log(target) {}
   [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
   void on_commit(const log_result<>& outcome) override { EXPECT_TRUE(outcome); }
   Log& log;

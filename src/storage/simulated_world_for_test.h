@@ -22,15 +22,15 @@ inline LogOptions simulated_log_options() {
 
 struct SimulatedLogWorld {
   using Process = std::function<runtime::task<void>(runtime::Environment&)>;
-  using Story = std::function<runtime::task<void>(Log&)>;
+  using Scenario = std::function<runtime::task<void>(Log&)>;
   static constexpr int64_t limit_us = 600'000'000;
 
   runtime::simulated::World world;
   runtime::simulated::Node& node;
   LogOptions options = simulated_log_options();  // used by subsequent processes
-  size_t open_files_max = 16;
-  LoadReport report;     // from the most recently opened log
-  bool is_told = false;  // the latest process has finished its scenario
+  size_t max_open_files = 16;
+  LoadReport report;         // from the most recently opened log
+  bool is_finished = false;  // the latest process has finished its scenario
 
   explicit SimulatedLogWorld(uint64_t seed) : world(seed), node(world.add_node("node")) {}
 
@@ -39,56 +39,56 @@ struct SimulatedLogWorld {
     world.boot(node, std::move(process));
     EXPECT_TRUE(world.run_until([this] { return !node.is_running(); }, limit_us)) << "the scenario did not finish";
   }
-  void run(Story story) {
-    run([this, told = std::move(story)](runtime::Environment& environment) {
-      return with_log(environment, told, false);
+  void run(Scenario scenario) {
+    run([this, body = std::move(scenario)](runtime::Environment& environment) {
+      return with_log(environment, body, false);
     });
   }
 
   // Starts a process that idles after its scenario. Returns without waiting for the scenario to finish.
   void start(Process process) {
-    is_told = false;
-    world.boot(node, [this, told = std::move(process)](runtime::Environment& environment) {
-      return wait_behind(environment, told);
+    is_finished = false;
+    world.boot(node, [this, body = std::move(process)](runtime::Environment& environment) {
+      return run_then_idle(environment, body);
     });
   }
-  void start(Story story) {
-    is_told = false;
-    world.boot(node, [this, told = std::move(story)](runtime::Environment& environment) {
-      return with_log(environment, told, true);
+  void start(Scenario scenario) {
+    is_finished = false;
+    world.boot(node, [this, body = std::move(scenario)](runtime::Environment& environment) {
+      return with_log(environment, body, true);
     });
   }
-  template <class Told>
-  void tell(Told told) {
-    start(std::move(told));
-    EXPECT_TRUE(world.run_until([this] { return is_told; }, limit_us)) << "the scenario did not finish";
+  template <class Body>
+  void run_until_idle(Body body) {
+    start(std::move(body));
+    EXPECT_TRUE(world.run_until([this] { return is_finished; }, limit_us)) << "the scenario did not finish";
   }
 
   void kill() { world.kill(node); }
   void cut_power() { world.crash(node); }
 
  private:
-  runtime::task<void> wait_behind(runtime::Environment& environment, Process process) {
+  runtime::task<void> run_then_idle(runtime::Environment& environment, Process process) {
     co_await process(environment);
-    is_told = true;
+    is_finished = true;
     co_await runtime::sleep_ms(limit_us);
   }
 
-  runtime::task<void> with_log(runtime::Environment& environment, Story story, bool waits) {
+  runtime::task<void> with_log(runtime::Environment& environment, Scenario scenario, bool waits) {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
     EXPECT_TRUE(co_await environment.files().sync_directory("/data"));  // as in LogDirectory::begin_run
-    OpenFiles open_files(environment.files(), open_files_max);
-    LogOptions wanted = options;
-    wanted.environment = &environment;
-    wanted.open_files = &open_files;
-    wanted.health = std::make_shared<DirectoryHealth>("/data");
+    OpenFiles open_files(environment.files(), max_open_files);
+    LogOptions log_options = options;
+    log_options.environment = &environment;
+    log_options.open_files = &open_files;
+    log_options.health = std::make_shared<DirectoryHealth>("/data");
     report = {};
-    auto opened = co_await Log::open(std::move(wanted), &report);
+    auto opened = co_await Log::open(std::move(log_options), &report);
     EXPECT_TRUE(opened) << opened.error().message;
     if (!opened) co_return;
     const std::unique_ptr<Log> log = std::move(*opened);
-    co_await story(*log);
-    is_told = true;
+    co_await scenario(*log);
+    is_finished = true;
     if (waits) co_await runtime::sleep_ms(limit_us);
     co_await log->abandon();
   }

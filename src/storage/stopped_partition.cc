@@ -20,11 +20,11 @@ StoppedPartition::StoppedPartition(runtime::Environment& environment, std::strin
       producers_(ProducerStateConfig{}) {}
 
 task<log_result<>> StoppedPartition::open() {
-  auto listed = co_await environment_.files().list(directory_);
-  if (!listed) co_return fail(Error(listed.error()));
+  auto entries = co_await environment_.files().list(directory_);
+  if (!entries) co_return fail(Error(entries.error()));
   std::vector<Offset> with_transactions;
   std::vector<Offset> snapshots;
-  for (const runtime::DirectoryEntry& entry : *listed) {
+  for (const runtime::DirectoryEntry& entry : *entries) {
     const auto name = parse_file_name(entry.name);
     if (entry.is_directory || !name || name->stage != FileStage::live) continue;
     if (name->kind == FileKind::transaction_index) with_transactions.push_back(name->base_offset);
@@ -54,26 +54,28 @@ task<log_result<>> StoppedPartition::load_producers(const std::vector<Offset>& s
   co_return log_result<>{};
 }
 
-task<log_result<Examination>> StoppedPartition::examine(size_t n, std::vector<QuarantinedRange>& damage) {
+task<log_result<SegmentVerificationResult>> StoppedPartition::verify_segment(
+    size_t n, std::vector<QuarantinedRange>& corrupt_ranges) {
   const SegmentPtr& segment = segments_[n];
   const bool is_last = n + 1 == segments_.size();
   const Offset limit = is_last ? segment->base_offset() + INT32_MAX : segments_[n + 1]->base_offset();
-  ExaminationTerms terms;
-  terms.indexes_have_room = is_last;
-  terms.throttle = [this, &segment](uint64_t bytes) {
+  SegmentVerificationOptions options;
+  options.indexes_are_preallocated = is_last;
+  options.throttle = [this, &segment](uint64_t bytes) {
     bytes_ += bytes;
     if (progress_) progress_(segment->path(FileKind::log), bytes_);
     return runtime::ready();
   };
-  MOLDAU_CO_TRY(Examination found, co_await examine_segment(environment_, segment, limit, false, terms));
+  MOLDAU_CO_TRY(SegmentVerificationResult found,
+                co_await verify_full_segment(environment_, segment, limit, false, options));
   // If the tail of the last segment is lost, its end offset is unknown.
   if (is_last)
-    for (DamagedRange& range : found.damage)
+    for (CorruptRange& range : found.corrupt_ranges)
       if (range.end_offset == limit) range.end_offset = Offset(INT64_MAX);
-  segment->trust().judge(found.size_bytes, found.damage);
-  for (const DamagedRange& range : found.damage)
-    damage.push_back({range.first_offset, range.end_offset, segment->path(FileKind::log), range.begin,
-                      range.end - range.begin, range.reason});
+  segment->trust().record_full_scan(found.size_bytes, found.corrupt_ranges);
+  for (const CorruptRange& range : found.corrupt_ranges)
+    corrupt_ranges.push_back({range.first_offset, range.end_offset, segment->path(FileKind::log), range.begin,
+                              range.end - range.begin, range.reason});
   co_return found;
 }
 
@@ -83,7 +85,7 @@ task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::aborted_in(S
   Bytes control;
   const uint32_t size = segment->size_bytes();
   for (uint32_t begin = 0; begin < size;) {
-    const uint32_t end = segment->trust().sound_end(begin, size);
+    const uint32_t end = segment->trust().intact_end(begin, size);
     BatchScanner headers(file, begin, end);
     for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes;
          step = headers.next()) {
@@ -95,11 +97,11 @@ task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::aborted_in(S
       if (!batch.has_producer_id()) continue;
       if (batch.is_control()) {
         control.resize(batch.size_bytes());
-        MOLDAU_CO_TRY(const size_t got, co_await file->read_at(headers.position(), control));
-        if (got < control.size()) break;
+        MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(headers.position(), control));
+        if (bytes_read < control.size()) break;
       }
       ProducerAppend producer = producers_.prepare(batch.producer_id, AppendOrigin::replication);
-      const auto completed = feed_producer(producer, batch, control, -1);
+      const auto completed = apply_producer_batch(producer, batch, control, -1);
       if (!completed) continue;  // after a gap, a valid batch can fail producer validation
       producers_.apply(producer);
       if (!*completed) continue;
@@ -108,7 +110,7 @@ task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::aborted_in(S
                            producers_.last_stable_offset(**completed)});
       producers_.complete(**completed);
     }
-    begin = segment->trust().damage_end(end);
+    begin = segment->trust().corruption_end(end);
   }
   co_return aborted;
 }
@@ -118,13 +120,14 @@ task<log_result<>> write_transactions(Segment& segment, std::vector<AbortedTrans
   MOLDAU_CO_CHECK(co_await segment.transactions().reset(segment.path(FileKind::transaction_index)));
   for (const AbortedTransaction& transaction : aborted)
     MOLDAU_CO_CHECK(co_await segment.transactions().append(segment.path(FileKind::transaction_index), transaction));
-  MOLDAU_CO_TRY(const FilePtr file, co_await segment.transactions().settle(segment.path(FileKind::transaction_index)));
+  MOLDAU_CO_TRY(const FilePtr file,
+                co_await segment.transactions().prepare_flush(segment.path(FileKind::transaction_index)));
   if (file != nullptr) MOLDAU_CO_CHECK(co_await file->sync());
   co_return log_result<>{};
 }
 
 task<log_result<>> sync_segment(Segment& segment) {
-  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await segment.settle(LogConfig{}));
+  MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await segment.prepare_flush(LogConfig{}));
   for (const FilePtr& file : unsynced) MOLDAU_CO_CHECK(co_await file->sync());
   co_return log_result<>{};
 }

@@ -22,7 +22,8 @@ class StoppedPartition {
 
   // Verifies segment `n`, updates its Segment::trust(), and reports its corrupt ranges. The end of the last segment is
   // known only from its file.
-  runtime::task<log_result<Examination>> examine(size_t n, std::vector<QuarantinedRange>& damage);
+  runtime::task<log_result<SegmentVerificationResult>> verify_segment(size_t n,
+                                                                      std::vector<QuarantinedRange>& corrupt_ranges);
   // Returns the transactions whose abort markers are in the intact parts of the segment.
   runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_in(SegmentPtr segment);
 

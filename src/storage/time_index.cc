@@ -31,11 +31,11 @@ task<io_result<bool>> TimeIndex::load(std::string path) {
   }
   if (file_.is_loaded()) co_return true;
   last_ = last;
-  file_.note_loaded();
-  co_return !file_.is_ragged() && last.offset >= base_offset_ && last.timestamp_ms >= first.timestamp_ms;
+  file_.mark_loaded();
+  co_return !file_.has_partial_entry() && last.offset >= base_offset_ && last.timestamp_ms >= first.timestamp_ms;
 }
 
-task<io_result<>> TimeIndex::load_after_kill(std::string path) {
+task<io_result<>> TimeIndex::load_after_crash(std::string path) {
   MOLDAU_CO_CHECK(co_await file_.load(path));
   MOLDAU_CO_TRY(uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
                   return load_be<int64_t>(at) == 0 && time_entry_offset(at) == 0;
@@ -46,12 +46,12 @@ task<io_result<>> TimeIndex::load_after_kill(std::string path) {
     MOLDAU_CO_TRY(const TimestampOffset last, co_await entry(path, kept - 1));
     if (last.timestamp_ms <= before.timestamp_ms || last.offset < before.offset) --kept;
   }
-  file_.keep_written(kept);
+  file_.set_entry_count(kept);
   last_ = {-1, base_offset_};
   if (kept > 0) {
     MOLDAU_CO_TRY(last_, co_await entry(std::move(path), kept - 1));
   }
-  file_.note_loaded();
+  file_.mark_loaded();
   co_return io_result<>{};
 }
 

@@ -33,7 +33,7 @@ class TimeIndex {
   // Loads the entry count and the last entry. Returns false if the file fails the sanity check.
   runtime::task<runtime::io_result<bool>> load(std::string path);
   // Like load(), but after a process crash: ignores preallocated zeros and a torn last entry.
-  runtime::task<runtime::io_result<>> load_after_kill(std::string path);
+  runtime::task<runtime::io_result<>> load_after_crash(std::string path);
   void start_empty();
 
   // Appends the entry if its timestamp is larger than the last entry's and its offset is not smaller.

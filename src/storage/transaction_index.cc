@@ -40,7 +40,7 @@ AbortedDigest TransactionIndex::digest_of(std::span<const AbortedTransaction> en
   return before;
 }
 
-task<io_result<FilePtr>> TransactionIndex::existing(std::string path) {
+task<io_result<FilePtr>> TransactionIndex::open_if_exists(std::string path) {
   if (!may_exist_) co_return FilePtr{};
   if (FilePtr open = slot_.if_open()) co_return open;
   auto opened = co_await slot_.open(std::move(path), OpenMode::read_write);
@@ -52,13 +52,13 @@ task<io_result<FilePtr>> TransactionIndex::existing(std::string path) {
 }
 
 task<io_result<>> TransactionIndex::append(std::string path, AbortedTransaction aborted) {
-  const auto turn = co_await changing_.lock();
+  const auto guard = co_await write_mutex_.lock();
   unwritten_.push_back(aborted);
   if (digest_) digest_ = digest_of({&aborted, 1}, *digest_);
-  co_return co_await write_waiting(std::move(path));
+  co_return co_await write_pending(std::move(path));
 }
 
-task<io_result<>> TransactionIndex::write_waiting(std::string path) {
+task<io_result<>> TransactionIndex::write_pending(std::string path) {
   if (unwritten_.empty()) co_return io_result<>{};
   FilePtr file = slot_.if_open();
   if (file == nullptr) {
@@ -79,18 +79,18 @@ task<io_result<>> TransactionIndex::write_waiting(std::string path) {
 
 task<io_result<std::vector<AbortedTransaction>>> TransactionIndex::read_all(std::string path) {
   std::vector<AbortedTransaction> all;
-  MOLDAU_CO_TRY(const FilePtr file, co_await existing(std::move(path)));
+  MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));
   if (file == nullptr) co_return unwritten_;
   std::array<std::byte, size_t{entry_size} * 64> block;
   uint64_t position = 0;
   while (true) {
-    MOLDAU_CO_TRY(const size_t got, co_await file->read_at(position, block));
-    for (size_t at = 0; at + entry_size <= got; at += entry_size) {
+    MOLDAU_CO_TRY(const size_t bytes_read, co_await file->read_at(position, block));
+    for (size_t at = 0; at + entry_size <= bytes_read; at += entry_size) {
       if (load_be<int16_t>(block.data() + at) > current_version) co_return all;
       all.push_back(decode(block.data() + at));
     }
-    if (got < block.size()) break;
-    position += got;
+    if (bytes_read < block.size()) break;
+    position += bytes_read;
   }
   all.insert(all.end(), unwritten_.begin(), unwritten_.end());
   co_return all;
@@ -99,14 +99,14 @@ task<io_result<std::vector<AbortedTransaction>>> TransactionIndex::read_all(std:
 task<io_result<std::optional<std::vector<AbortedTransaction>>>> TransactionIndex::read_checked(std::string path) {
   MOLDAU_CO_TRY(std::vector<AbortedTransaction> all, co_await read_all(path));
   if (!digest_ || digest_of(all) == *digest_ || MOLDAU_MUTANT("transaction-index-believed")) co_return all;
-  const auto turn = co_await changing_.lock();  // the first read may have raced with a write
+  const auto guard = co_await write_mutex_.lock();  // the first read may have raced with a write
   MOLDAU_CO_TRY(all, co_await read_all(std::move(path)));
   if (digest_of(all) != *digest_) co_return std::nullopt;
   co_return all;
 }
 
 task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset) {
-  const auto turn = co_await changing_.lock();
+  const auto guard = co_await write_mutex_.lock();
   MOLDAU_CO_TRY(const std::vector<AbortedTransaction> all, co_await read_all(path));
   const size_t written = all.size() - std::min(all.size(), unwritten_.size());
   std::erase_if(unwritten_, [offset](const AbortedTransaction& aborted) { return aborted.last_offset >= offset; });
@@ -115,7 +115,7 @@ task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset)
     // Update the digest only if it matched, so that a corrupt file is still detected.
     if (digest_ == digest_of(all)) digest_ = digest_of(std::span(all).first(kept));
     if (kept >= written) break;
-    MOLDAU_CO_TRY(const FilePtr file, co_await existing(std::move(path)));
+    MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));
     if (file == nullptr) co_return io_result<>{};
     co_return co_await file->truncate(kept * entry_size);
   }
@@ -123,22 +123,22 @@ task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset)
 }
 
 task<io_result<>> TransactionIndex::reset(std::string path) {
-  const auto turn = co_await changing_.lock();
+  const auto guard = co_await write_mutex_.lock();
   unwritten_.clear();
   digest_.emplace();
-  MOLDAU_CO_TRY(const FilePtr file, co_await existing(std::move(path)));
+  MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));
   if (file == nullptr) co_return io_result<>{};
   co_return co_await file->truncate(0);
 }
 
-task<io_result<FilePtr>> TransactionIndex::settle(std::string path) {
-  const auto turn = co_await changing_.lock();
-  MOLDAU_CO_CHECK(co_await write_waiting(path));
-  co_return co_await existing(std::move(path));
+task<io_result<FilePtr>> TransactionIndex::prepare_flush(std::string path) {
+  const auto guard = co_await write_mutex_.lock();
+  MOLDAU_CO_CHECK(co_await write_pending(path));
+  co_return co_await open_if_exists(std::move(path));
 }
 
 task<io_result<>> TransactionIndex::keep_open(std::string path) {
-  MOLDAU_CO_TRY(const FilePtr file, co_await existing(std::move(path)));
+  MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));
   if (file != nullptr) slot_.keep_open();
   co_return io_result<>{};
 }

@@ -63,21 +63,21 @@ class TransactionIndex {
   // Empties the file, if there is one.
   runtime::task<runtime::io_result<>> reset(std::string path);
   // Writes the buffered entries and returns the file for the caller to sync, or null if there is no file.
-  runtime::task<runtime::io_result<runtime::FilePtr>> settle(std::string path);
+  runtime::task<runtime::io_result<runtime::FilePtr>> prepare_flush(std::string path);
   // Opens the file, if there is one, and keeps it open (CachedFile::keep_open).
   runtime::task<runtime::io_result<>> keep_open(std::string path);
   void close() { slot_.close(); }
 
  private:
-  runtime::task<runtime::io_result<>> write_waiting(std::string path);
+  runtime::task<runtime::io_result<>> write_pending(std::string path);
   // Null if there is no file.
-  runtime::task<runtime::io_result<runtime::FilePtr>> existing(std::string path);
+  runtime::task<runtime::io_result<runtime::FilePtr>> open_if_exists(std::string path);
 
   CachedFile slot_;
   bool may_exist_;
   std::vector<AbortedTransaction> unwritten_;
   std::optional<AbortedDigest> digest_;
-  runtime::Mutex changing_;  // held while modifying the file
+  runtime::Mutex write_mutex_;  // held while modifying the file
 };
 
 }  // namespace moldau::storage

@@ -4,11 +4,13 @@
 
 namespace moldau::storage {
 
-uint32_t VerifiedRanges::reach_of(uint32_t position) const {
-  const auto reach = [position](const Range& range) { return range.begin <= position && position < range.end; };
-  if (reach(last_)) return last_.end;
+uint32_t VerifiedRanges::verified_end(uint32_t position) const {
+  const auto contains_position = [position](const Range& range) {
+    return range.begin <= position && position < range.end;
+  };
+  if (contains_position(last_)) return last_.end;
   if (others_ == nullptr) return position;
-  const auto found = std::ranges::find_if(*others_, reach);
+  const auto found = std::ranges::find_if(*others_, contains_position);
   return found == others_->end() ? position : found->end;
 }
 
@@ -19,18 +21,18 @@ std::vector<VerifiedRanges::Range> VerifiedRanges::ranges() const {
   return all;
 }
 
-void VerifiedRanges::assign(std::vector<Range> rising, uint32_t kept) {
+void VerifiedRanges::assign(std::vector<Range> sorted, uint32_t kept) {
   const auto size = [kept](const Range& range) {
     return range.begin <= kept && kept < range.end ? UINT32_MAX : range.end - range.begin;
   };
-  while (rising.size() > most_ranges) rising.erase(std::ranges::min_element(rising, {}, size));
-  last_ = rising.empty() ? Range{} : rising.back();
-  if (rising.size() < 2) {
+  while (sorted.size() > max_ranges) sorted.erase(std::ranges::min_element(sorted, {}, size));
+  last_ = sorted.empty() ? Range{} : sorted.back();
+  if (sorted.size() < 2) {
     others_.reset();
     return;
   }
-  rising.pop_back();
-  others_ = std::make_unique<std::vector<Range>>(std::move(rising));
+  sorted.pop_back();
+  others_ = std::make_unique<std::vector<Range>>(std::move(sorted));
 }
 
 void VerifiedRanges::add(uint32_t begin, uint32_t end) {

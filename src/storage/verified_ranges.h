@@ -20,10 +20,10 @@ class VerifiedRanges {
   };
 
   [[nodiscard]] bool contains(uint32_t begin, uint32_t end) const {
-    return (begin >= last_.begin && end <= last_.end) || reach_of(begin) >= end;
+    return (begin >= last_.begin && end <= last_.end) || verified_end(begin) >= end;
   }
   // Returns the end of the verified range that contains `position`, or `position` if it is unverified.
-  [[nodiscard]] uint32_t reach_of(uint32_t position) const;
+  [[nodiscard]] uint32_t verified_end(uint32_t position) const;
   void add(uint32_t begin, uint32_t end);
   void remove(uint32_t begin, uint32_t end);
   // Call after the file is truncated to `size`.
@@ -31,10 +31,10 @@ class VerifiedRanges {
   [[nodiscard]] std::vector<Range> ranges() const;  // ascending
 
  private:
-  static constexpr size_t most_ranges = 64;
+  static constexpr size_t max_ranges = 64;
 
   // If there are too many ranges, evicts the smallest that does not contain `kept`.
-  void assign(std::vector<Range> rising, uint32_t kept);
+  void assign(std::vector<Range> sorted, uint32_t kept);
 
   Range last_;                                  // the highest range
   std::unique_ptr<std::vector<Range>> others_;  // lower ranges, ascending; null if none

@@ -28,10 +28,10 @@ TEST(VerifiedRanges, matches_bitset_model) {
       adds ? verified.add(begin, end) : verified.remove(begin, end);
       for (uint32_t i = begin; i < end; ++i) model[i] = adds;
       const auto from = static_cast<uint32_t>(random() % 256);
-      uint32_t reach = from;
-      while (reach < 256 && model[reach]) ++reach;
-      ASSERT_EQ(verified.reach_of(from), reach);
-      for (uint32_t to = from + 1; to <= 256; ++to) ASSERT_EQ(verified.contains(from, to), to <= reach);
+      uint32_t expected_end = from;
+      while (expected_end < 256 && model[expected_end]) ++expected_end;
+      ASSERT_EQ(verified.verified_end(from), expected_end);
+      for (uint32_t to = from + 1; to <= 256; ++to) ASSERT_EQ(verified.contains(from, to), to <= expected_end);
     }
   }
 }

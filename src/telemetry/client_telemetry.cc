@@ -12,10 +12,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr int64_t shortest_memory_ms = 60'000;
-constexpr int64_t remembered_intervals = 3;
+constexpr int64_t min_expiration_ms = 60'000;
+constexpr int64_t expiration_intervals = 3;
 
-bool is_over(const std::optional<int64_t>& last_ms, int32_t interval_ms, int64_t now_ms) {
+bool has_elapsed(const std::optional<int64_t>& last_ms, int32_t interval_ms, int64_t now_ms) {
   return !last_ms || now_ms - *last_ms >= interval_ms;
 }
 
@@ -31,7 +31,7 @@ MetricFamily total(std::string name, std::string help, uint64_t value) {
   return family;
 }
 
-size_t shown_bytes(const Client& client, const ReportedMetric& metric) {
+size_t exposed_bytes(const Client& client, const ReportedMetric& metric) {
   size_t bytes = 256 + client.client_id.size() + metric.name.size();
   for (const auto& label : metric.labels) bytes += sizeof label + label.first.size() + label.second.size();
   return bytes;
@@ -52,20 +52,20 @@ void ClientTelemetry::clear_metrics(Instance& instance) {
   metrics_bytes_ -= std::exchange(instance.metrics_bytes, 0);
 }
 
-void ClientTelemetry::forget(Instances::iterator instance) {
+void ClientTelemetry::evict(Instances::iterator instance) {
   clear_metrics(*instance);
   by_id_.erase(instance->client.instance_id);
   instances_.erase(instance);
 }
 
-void ClientTelemetry::forget_silent(int64_t now_ms) {
-  for (auto at = instances_.end(); at != instances_.begin();) {
-    --at;
-    const int64_t silent_ms = now_ms - at->seen_ms;
-    if (silent_ms <= shortest_memory_ms) return;  // the rest were seen more recently
-    if (silent_ms <= at->push_interval_ms * remembered_intervals) continue;
-    const auto silent = at++;
-    forget(silent);
+void ClientTelemetry::evict_idle(int64_t now_ms) {
+  for (auto it = instances_.end(); it != instances_.begin();) {
+    --it;
+    const int64_t idle_ms = now_ms - it->last_seen_ms;
+    if (idle_ms <= min_expiration_ms) return;  // the rest were seen more recently
+    if (idle_ms <= it->push_interval_ms * expiration_intervals) continue;
+    const auto idle = it++;
+    evict(idle);
   }
 }
 
@@ -73,7 +73,7 @@ ClientTelemetry::Instance& ClientTelemetry::instance_of(const Client& client, co
                                                         int64_t now_ms) {
   const auto found = by_id_.find(client.instance_id);
   if (found == by_id_.end()) {
-    if (instances_.size() >= limits_.max_clients) forget(std::prev(instances_.end()));
+    if (instances_.size() >= limits_.max_clients) evict(std::prev(instances_.end()));
     instances_.push_front({.client = client});
     by_id_[client.instance_id] = instances_.begin();
   } else {
@@ -82,28 +82,29 @@ ClientTelemetry::Instance& ClientTelemetry::instance_of(const Client& client, co
   Instance& instance = instances_.front();
   const Subscription subscription = subscription_of(instance.client, image);
   if (std::exchange(instance.subscription_id, subscription.id) != subscription.id) {
-    instance.asked_ms.reset();
-    instance.pushed_ms.reset();
+    instance.last_get_ms.reset();
+    instance.last_push_ms.reset();
   }
   instance.push_interval_ms = subscription.push_interval_ms;
-  instance.seen_ms = now_ms;
+  instance.last_seen_ms = now_ms;
   return instance;
 }
 
-protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::ask(const Client& client,
-                                                                 const metadata::MetadataImage& image, int64_t now_ms) {
+protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::get_subscriptions(const Client& client,
+                                                                               const metadata::MetadataImage& image,
+                                                                               int64_t now_ms) {
   protocol::GetTelemetrySubscriptionsResponse response;
   Instance& instance = instance_of(client, image, now_ms);
   const int32_t interval_ms = instance.push_interval_ms;
   const bool is_due =
-      is_over(instance.asked_ms, interval_ms, now_ms) && is_over(instance.pushed_ms, interval_ms, now_ms);
-  const bool was_sent_back = instance.last_error == ErrorCode::unknown_subscription_id ||
-                             instance.last_error == ErrorCode::unsupported_compression_type;
-  if (!is_due && !was_sent_back) {
+      has_elapsed(instance.last_get_ms, interval_ms, now_ms) && has_elapsed(instance.last_push_ms, interval_ms, now_ms);
+  const bool must_resubscribe = instance.last_error == ErrorCode::unknown_subscription_id ||
+                                instance.last_error == ErrorCode::unsupported_compression_type;
+  if (!is_due && !must_resubscribe) {
     response.error_code = ErrorCode::throttling_quota_exceeded;
     return response;
   }
-  instance.asked_ms = now_ms;
+  instance.last_get_ms = now_ms;
   instance.last_error = ErrorCode::none;
   response.client_instance_id = client.instance_id;
   response.subscription_id = instance.subscription_id;
@@ -120,17 +121,18 @@ protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::ask(const Client& c
 ErrorCode ClientTelemetry::admit(const Client& client, const Push& push, const metadata::MetadataImage& image,
                                  int64_t now_ms) {
   Instance& instance = instance_of(client, image, now_ms);
-  const auto refuse = [&instance](ErrorCode error) { return instance.last_error = error; };
-  if (instance.has_terminated) return refuse(ErrorCode::invalid_request);
+  const auto reject = [&instance](ErrorCode error) { return instance.last_error = error; };
+  if (instance.has_terminated) return reject(ErrorCode::invalid_request);
   // The first push after GetTelemetrySubscriptions may be early, because clients add jitter to the interval.
-  const bool has_just_asked = instance.asked_ms && (!instance.pushed_ms || *instance.asked_ms > *instance.pushed_ms);
-  const bool is_due = has_just_asked || is_over(instance.pushed_ms, instance.push_interval_ms, now_ms);
-  if (!is_due && !push.is_terminating) return refuse(ErrorCode::throttling_quota_exceeded);
-  instance.pushed_ms = now_ms;
-  if (push.subscription_id != instance.subscription_id) return refuse(ErrorCode::unknown_subscription_id);
+  const bool is_first_push =
+      instance.last_get_ms && (!instance.last_push_ms || *instance.last_get_ms > *instance.last_push_ms);
+  const bool is_due = is_first_push || has_elapsed(instance.last_push_ms, instance.push_interval_ms, now_ms);
+  if (!is_due && !push.is_terminating) return reject(ErrorCode::throttling_quota_exceeded);
+  instance.last_push_ms = now_ms;
+  if (push.subscription_id != instance.subscription_id) return reject(ErrorCode::unknown_subscription_id);
   if (push.compression_type < 0 || push.compression_type > static_cast<int8_t>(protocol::Codec::zstd))
-    return refuse(ErrorCode::unsupported_compression_type);
-  if (push.size_bytes > static_cast<size_t>(limits_.max_push_bytes)) return refuse(ErrorCode::telemetry_too_large);
+    return reject(ErrorCode::unsupported_compression_type);
+  if (push.size_bytes > static_cast<size_t>(limits_.max_push_bytes)) return reject(ErrorCode::telemetry_too_large);
   instance.has_terminated = push.is_terminating;
   instance.last_error = ErrorCode::none;
   ++pushes_;
@@ -143,7 +145,7 @@ void ClientTelemetry::store(const Uuid& instance_id, Report report) {
   Instance& instance = *found->second;
   clear_metrics(instance);
   for (ReportedMetric& metric : report.metrics) {
-    const size_t bytes = shown_bytes(instance.client, metric);
+    const size_t bytes = exposed_bytes(instance.client, metric);
     if (metric_count_ == limits_.max_metrics || metrics_bytes_ + bytes > limits_.max_metrics_bytes) break;
     ++metric_count_;
     metrics_bytes_ += bytes;
@@ -154,7 +156,7 @@ void ClientTelemetry::store(const Uuid& instance_id, Report report) {
 }
 
 std::vector<MetricFamily> ClientTelemetry::collect(int64_t now_ms) {
-  forget_silent(now_ms);
+  evict_idle(now_ms);
   std::map<std::string_view, MetricFamily> families;
   for (const Instance& instance : instances_) {
     for (const ReportedMetric& metric : instance.metrics) {

@@ -27,7 +27,7 @@ struct Limits {
   // Returns limits scaled to the node's memory limit.
   [[nodiscard]] static Limits of(size_t memory_limit_bytes, int32_t max_push_bytes);
 };
-inline constexpr size_t max_metrics_of_client = 1'000;
+inline constexpr size_t max_metrics_per_client = 1'000;
 
 // The fields of a PushTelemetry request, without the metrics payload.
 struct Push {
@@ -43,8 +43,9 @@ class ClientTelemetry {
 
   // Handles GetTelemetrySubscriptions. `client` must have an instance id, its own or a newly assigned one. Returns
   // THROTTLING_QUOTA_EXCEEDED if the push interval has not elapsed and the subscription is unchanged.
-  [[nodiscard]] protocol::GetTelemetrySubscriptionsResponse ask(const Client& client,
-                                                                const metadata::MetadataImage& image, int64_t now_ms);
+  [[nodiscard]] protocol::GetTelemetrySubscriptionsResponse get_subscriptions(const Client& client,
+                                                                              const metadata::MetadataImage& image,
+                                                                              int64_t now_ms);
 
   // Validates a push. Errors: INVALID_REQUEST after a terminating push; THROTTLING_QUOTA_EXCEEDED before the interval
   // has elapsed; UNKNOWN_SUBSCRIPTION_ID if the subscription is stale; UNSUPPORTED_COMPRESSION_TYPE;
@@ -62,9 +63,9 @@ class ClientTelemetry {
     Client client;
     int32_t subscription_id = 0;
     int32_t push_interval_ms = 0;
-    std::optional<int64_t> asked_ms;
-    std::optional<int64_t> pushed_ms;
-    int64_t seen_ms = 0;
+    std::optional<int64_t> last_get_ms;
+    std::optional<int64_t> last_push_ms;
+    int64_t last_seen_ms = 0;
     protocol::ErrorCode last_error = protocol::ErrorCode::none;
     bool has_terminated = false;
     std::vector<ReportedMetric> metrics;
@@ -74,8 +75,8 @@ class ClientTelemetry {
 
   [[nodiscard]] Instance& instance_of(const Client& client, const metadata::MetadataImage& image, int64_t now_ms);
   void clear_metrics(Instance& instance);
-  void forget_silent(int64_t now_ms);
-  void forget(Instances::iterator instance);
+  void evict_idle(int64_t now_ms);
+  void evict(Instances::iterator instance);
 
   Limits limits_;
   Instances instances_;  // most recently seen first

@@ -39,10 +39,10 @@ Report one_metric(double value = 1) {
 }
 
 // A client that fetched its subscription at 0 ms.
-struct Asked {
+struct Subscriber {
   metadata::MetadataImagePtr image = subscribed();
   ClientTelemetry telemetry{Limits{.max_push_bytes = 100}};
-  int32_t subscription_id = telemetry.ask(client(), *image, 0).subscription_id;
+  int32_t subscription_id = telemetry.get_subscriptions(client(), *image, 0).subscription_id;
 
   ErrorCode push(int64_t now_ms, Push push = {}) {
     if (push.subscription_id == 0) push.subscription_id = subscription_id;
@@ -80,65 +80,67 @@ TEST(Subscription, merges_all_matching_resources) {
 
 TEST(ClientTelemetry, returns_the_subscription) {
   ClientTelemetry telemetry({});
-  const auto answer = telemetry.ask(client(), *subscribed(), 0);
-  EXPECT_EQ(answer.error_code, ErrorCode::none);
-  EXPECT_EQ(answer.client_instance_id, id_of(1));
-  EXPECT_THAT(answer.requested_metrics, ElementsAre("*"));
-  EXPECT_EQ(answer.push_interval_ms, interval_ms);
-  EXPECT_EQ(answer.telemetry_max_bytes, 1'048'576);
-  EXPECT_FALSE(answer.delta_temporality);
+  const auto response = telemetry.get_subscriptions(client(), *subscribed(), 0);
+  EXPECT_EQ(response.error_code, ErrorCode::none);
+  EXPECT_EQ(response.client_instance_id, id_of(1));
+  EXPECT_THAT(response.requested_metrics, ElementsAre("*"));
+  EXPECT_EQ(response.push_interval_ms, interval_ms);
+  EXPECT_EQ(response.telemetry_max_bytes, 1'048'576);
+  EXPECT_FALSE(response.delta_temporality);
 }
 
 TEST(ClientTelemetry, throttles_requests_within_the_push_interval) {
-  Asked asked;
-  EXPECT_EQ(asked.telemetry.ask(client(), *asked.image, 10).error_code, ErrorCode::throttling_quota_exceeded);
-  EXPECT_EQ(asked.push(20), ErrorCode::none) << "the first push may come early";
-  EXPECT_EQ(asked.push(interval_ms), ErrorCode::throttling_quota_exceeded);
-  EXPECT_EQ(asked.push(20 + interval_ms), ErrorCode::none);
-  EXPECT_EQ(asked.telemetry.ask(client(), *subscribed("other"), 30 + interval_ms).error_code, ErrorCode::none)
+  Subscriber subscriber;
+  EXPECT_EQ(subscriber.telemetry.get_subscriptions(client(), *subscriber.image, 10).error_code,
+            ErrorCode::throttling_quota_exceeded);
+  EXPECT_EQ(subscriber.push(20), ErrorCode::none) << "the first push may come early";
+  EXPECT_EQ(subscriber.push(interval_ms), ErrorCode::throttling_quota_exceeded);
+  EXPECT_EQ(subscriber.push(20 + interval_ms), ErrorCode::none);
+  EXPECT_EQ(subscriber.telemetry.get_subscriptions(client(), *subscribed("other"), 30 + interval_ms).error_code,
+            ErrorCode::none)
       << "a changed subscription is not throttled";
 }
 
 TEST(ClientTelemetry, stale_subscription_can_be_refetched_immediately) {
-  Asked asked;
-  EXPECT_EQ(asked.push(20, {.subscription_id = 77}), ErrorCode::unknown_subscription_id);
-  EXPECT_EQ(asked.telemetry.ask(client(), *asked.image, 30).error_code, ErrorCode::none);
-  EXPECT_EQ(asked.push(40), ErrorCode::none);
+  Subscriber subscriber;
+  EXPECT_EQ(subscriber.push(20, {.subscription_id = 77}), ErrorCode::unknown_subscription_id);
+  EXPECT_EQ(subscriber.telemetry.get_subscriptions(client(), *subscriber.image, 30).error_code, ErrorCode::none);
+  EXPECT_EQ(subscriber.push(40), ErrorCode::none);
 }
 
 TEST(ClientTelemetry, rejects_unknown_compression_and_oversized_pushes) {
-  Asked asked;
-  EXPECT_EQ(asked.push(1, {.compression_type = 9}), ErrorCode::unsupported_compression_type);
-  EXPECT_EQ(asked.push(1 + interval_ms, {.size_bytes = 101}), ErrorCode::telemetry_too_large);
+  Subscriber subscriber;
+  EXPECT_EQ(subscriber.push(1, {.compression_type = 9}), ErrorCode::unsupported_compression_type);
+  EXPECT_EQ(subscriber.push(1 + interval_ms, {.size_bytes = 101}), ErrorCode::telemetry_too_large);
 }
 
 TEST(ClientTelemetry, terminating_push_is_unthrottled_and_final) {
-  Asked asked;
-  EXPECT_EQ(asked.push(1), ErrorCode::none);
-  EXPECT_EQ(asked.push(2, {.is_terminating = true}), ErrorCode::none);
-  EXPECT_EQ(asked.push(2 + interval_ms), ErrorCode::invalid_request);
+  Subscriber subscriber;
+  EXPECT_EQ(subscriber.push(1), ErrorCode::none);
+  EXPECT_EQ(subscriber.push(2, {.is_terminating = true}), ErrorCode::none);
+  EXPECT_EQ(subscriber.push(2 + interval_ms), ErrorCode::invalid_request);
 }
 
 TEST(ClientTelemetry, exposes_latest_metrics_until_the_client_expires) {
-  Asked asked;
-  ASSERT_EQ(asked.push(1), ErrorCode::none);
-  asked.telemetry.store(id_of(1), one_metric(5));
-  asked.telemetry.store(id_of(1), one_metric(6));
-  const auto families = asked.telemetry.collect(60'000);
-  const MetricFamily* shown = find(families, "kafka_client_x");
-  ASSERT_NE(shown, nullptr);
-  ASSERT_EQ(shown->samples.size(), 1U);
-  EXPECT_EQ(shown->samples[0].value, 6);
-  EXPECT_EQ(shown->samples[0].labels,
+  Subscriber subscriber;
+  ASSERT_EQ(subscriber.push(1), ErrorCode::none);
+  subscriber.telemetry.store(id_of(1), one_metric(5));
+  subscriber.telemetry.store(id_of(1), one_metric(6));
+  const auto families = subscriber.telemetry.collect(60'000);
+  const MetricFamily* family = find(families, "kafka_client_x");
+  ASSERT_NE(family, nullptr);
+  ASSERT_EQ(family->samples.size(), 1U);
+  EXPECT_EQ(family->samples[0].value, 6);
+  EXPECT_EQ(family->samples[0].labels,
             (MetricLabels{{"client_id", "shop"}, {"client_instance_id", id_of(1).to_string()}}));
-  EXPECT_EQ(find(asked.telemetry.collect(60'002), "kafka_client_x"), nullptr);
+  EXPECT_EQ(find(subscriber.telemetry.collect(60'002), "kafka_client_x"), nullptr);
 }
 
 TEST(ClientTelemetry, client_and_metric_counts_are_bounded) {
   const metadata::MetadataImagePtr image = subscribed();
   ClientTelemetry telemetry({.max_clients = 3, .max_metrics = 2});
   for (int64_t number = 1; number <= 4; ++number) {
-    (void)telemetry.ask(client(number), *image, number);
+    (void)telemetry.get_subscriptions(client(number), *image, number);
     telemetry.store(id_of(number), one_metric());
   }
   const auto families = telemetry.collect(10);

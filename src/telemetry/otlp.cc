@@ -21,11 +21,11 @@ constexpr uint32_t no_recorded_value = 1;
 
 // Calls `visit` with each submessage that has this tag.
 template <class Visit>
-void each(pbf_reader message, protozero::pbf_tag_type tag, Visit visit) {
+void for_each_message(pbf_reader message, protozero::pbf_tag_type tag, Visit visit) {
   while (message.next(tag, Wire::length_delimited)) visit(message.get_message());
 }
 
-std::string text_of(pbf_reader message, protozero::pbf_tag_type tag) {
+std::string string_field(pbf_reader message, protozero::pbf_tag_type tag) {
   std::string text;
   while (message.next(tag, Wire::length_delimited)) text = message.get_string();
   return text;
@@ -40,15 +40,15 @@ std::string identifier(std::string_view text) {
 }
 
 std::string metric_name(std::string_view name, MetricKind kind) {
-  constexpr std::string_view of_kafka = "org.apache.kafka.";
-  if (name.starts_with(of_kafka)) name.remove_prefix(of_kafka.size());
+  constexpr std::string_view kafka_prefix = "org.apache.kafka.";
+  if (name.starts_with(kafka_prefix)) name.remove_prefix(kafka_prefix.size());
   std::string converted = "kafka_client_" + identifier(name);
   if (kind == MetricKind::counter && !converted.ends_with("_total")) converted += "_total";
   return converted;
 }
 
 // Formats an AnyValue. Arrays, key-value lists and bytes are skipped.
-std::string value_text(pbf_reader value) {
+std::string value_to_string(pbf_reader value) {
   std::string text;
   while (value.next()) {
     switch (value.tag_and_type()) {
@@ -73,12 +73,12 @@ std::string value_text(pbf_reader value) {
 
 void add_label(pbf_reader attribute, MetricLabels& labels) {
   if (labels.size() > max_labels) return;  // the metric is dropped
-  std::string name = identifier(text_of(attribute, 1));
+  std::string name = identifier(string_field(attribute, 1));
   if (name.empty()) return;
   if (name.front() >= '0' && name.front() <= '9') name.insert(0, "_");
   if (std::ranges::find(labels, name, &MetricLabels::value_type::first) != labels.end()) return;
   std::string text;
-  each(attribute, 2, [&](pbf_reader value) { text = value_text(value); });
+  for_each_message(attribute, 2, [&](pbf_reader value) { text = value_to_string(value); });
   if (!text.empty()) labels.emplace_back(std::move(name), std::move(text));
 }
 
@@ -94,7 +94,7 @@ class Decoder {
 
   void add(pbf_reader metric) {
     // A truncated name still exceeds the limit.
-    const std::string name = text_of(metric, 1).substr(0, 2 * max_text_bytes);
+    const std::string name = string_field(metric, 1).substr(0, 2 * max_text_bytes);
     while (metric.next()) {
       switch (metric.tag_and_type()) {
         case tag_and_type(5, Wire::length_delimited):
@@ -119,13 +119,13 @@ class Decoder {
   void add_sum(pbf_reader sum, std::string_view name) {
     int32_t temporality = cumulative;
     bool is_monotonic = false;
-    for (pbf_reader facts = sum; facts.next();) {
-      if (facts.tag_and_type() == tag_and_type(2, Wire::varint))
-        temporality = facts.get_enum();
-      else if (facts.tag_and_type() == tag_and_type(3, Wire::varint))
-        is_monotonic = facts.get_bool();
+    for (pbf_reader fields = sum; fields.next();) {
+      if (fields.tag_and_type() == tag_and_type(2, Wire::varint))
+        temporality = fields.get_enum();
+      else if (fields.tag_and_type() == tag_and_type(3, Wire::varint))
+        is_monotonic = fields.get_bool();
       else
-        facts.skip();
+        fields.skip();
     }
     const MetricKind kind = is_monotonic ? MetricKind::counter : MetricKind::gauge;
     if (temporality == cumulative)
@@ -135,7 +135,7 @@ class Decoder {
   }
 
   void add_points(pbf_reader data, const std::string& name, MetricKind kind) {
-    each(data, 1, [&](pbf_reader point) { add_point(point, name, kind); });
+    for_each_message(data, 1, [&](pbf_reader point) { add_point(point, name, kind); });
   }
 
   void add_point(pbf_reader point, const std::string& name, MetricKind kind) {
@@ -175,9 +175,10 @@ result<Report, std::string> decode_otlp(ByteView bytes, size_t limit) {
   Decoder decoder(limit);
   try {
     const std::string_view text = as_text(bytes);
-    each(pbf_reader(text.data(), text.size()), 1, [&](pbf_reader resource_metrics) {
-      each(resource_metrics, 2,
-           [&](pbf_reader scope_metrics) { each(scope_metrics, 2, [&](pbf_reader metric) { decoder.add(metric); }); });
+    for_each_message(pbf_reader(text.data(), text.size()), 1, [&](pbf_reader resource_metrics) {
+      for_each_message(resource_metrics, 2, [&](pbf_reader scope_metrics) {
+        for_each_message(scope_metrics, 2, [&](pbf_reader metric) { decoder.add(metric); });
+      });
     });
   } catch (const protozero::exception& malformed) {
     return fail(std::string(malformed.what()));

@@ -27,28 +27,28 @@ std::string message(const Fill& fill) {
 }
 
 std::string attribute(const std::string& key, const std::string& value) {
-  return message([&](pbf_writer& to) {
-    to.add_string(1, key);
-    to.add_message(2, message([&](pbf_writer& any) { any.add_string(1, value); }));
+  return message([&](pbf_writer& out) {
+    out.add_string(1, key);
+    out.add_message(2, message([&](pbf_writer& any) { any.add_string(1, value); }));
   });
 }
 
 // Builds a MetricsData payload with one metric. `kind` is the field tag of `data`.
-std::string pushed(const std::string& name, uint32_t kind, const std::string& data) {
-  const std::string metric = message([&](pbf_writer& to) {
-    to.add_string(1, name);
-    to.add_message(kind, data);
+std::string metrics_data(const std::string& name, uint32_t kind, const std::string& data) {
+  const std::string metric = message([&](pbf_writer& out) {
+    out.add_string(1, name);
+    out.add_message(kind, data);
   });
-  const std::string scope = message([&](pbf_writer& to) { to.add_message(2, metric); });
-  const std::string resource = message([&](pbf_writer& to) { to.add_message(2, scope); });
-  return message([&](pbf_writer& to) { to.add_message(1, resource); });
+  const std::string scope = message([&](pbf_writer& out) { out.add_message(2, metric); });
+  const std::string resource = message([&](pbf_writer& out) { out.add_message(2, scope); });
+  return message([&](pbf_writer& out) { out.add_message(1, resource); });
 }
 
 std::string sum_of(int64_t value, int32_t temporality, bool is_monotonic) {
-  return message([&](pbf_writer& to) {
-    to.add_message(1, message([&](pbf_writer& point) { point.add_sfixed64(6, value); }));
-    to.add_enum(2, temporality);
-    to.add_bool(3, is_monotonic);
+  return message([&](pbf_writer& out) {
+    out.add_message(1, message([&](pbf_writer& point) { point.add_sfixed64(6, value); }));
+    out.add_enum(2, temporality);
+    out.add_bool(3, is_monotonic);
   });
 }
 
@@ -59,14 +59,14 @@ Report decoded(const std::string& bytes, size_t limit = 100) {
 }
 
 TEST(Otlp, a_gauge_keeps_its_attributes_as_labels) {
-  const std::string gauge = message([](pbf_writer& to) {
-    to.add_message(1, message([](pbf_writer& point) {
-                     point.add_double(4, 2.5);
-                     point.add_message(7, attribute("node.id", "1"));
-                     point.add_message(7, attribute("node-id", "twice"));
-                   }));
+  const std::string gauge = message([](pbf_writer& out) {
+    out.add_message(1, message([](pbf_writer& point) {
+                      point.add_double(4, 2.5);
+                      point.add_message(7, attribute("node.id", "1"));
+                      point.add_message(7, attribute("node-id", "twice"));
+                    }));
   });
-  const Report report = decoded(pushed("org.apache.kafka.producer.node.request.latency.avg", 5, gauge));
+  const Report report = decoded(metrics_data("org.apache.kafka.producer.node.request.latency.avg", 5, gauge));
   ASSERT_EQ(report.metrics.size(), 1U);
   EXPECT_EQ(report.metrics[0].name, "kafka_client_producer_node_request_latency_avg");
   EXPECT_EQ(report.metrics[0].kind, MetricKind::gauge);
@@ -75,44 +75,45 @@ TEST(Otlp, a_gauge_keeps_its_attributes_as_labels) {
 }
 
 TEST(Otlp, skips_nan_values) {
-  const std::string gauge = message(
-      [](pbf_writer& to) { to.add_message(1, message([](pbf_writer& point) { point.add_double(4, std::nan("")); })); });
-  EXPECT_THAT(decoded(pushed("a", 5, gauge)).metrics, IsEmpty());
+  const std::string gauge = message([](pbf_writer& out) {
+    out.add_message(1, message([](pbf_writer& point) { point.add_double(4, std::nan("")); }));
+  });
+  EXPECT_THAT(decoded(metrics_data("a", 5, gauge)).metrics, IsEmpty());
 }
 
 TEST(Otlp, monotonic_sum_is_a_counter) {
-  const Report report = decoded(pushed("org.apache.kafka.producer.record.send", 7, sum_of(7, cumulative, true)));
+  const Report report = decoded(metrics_data("org.apache.kafka.producer.record.send", 7, sum_of(7, cumulative, true)));
   ASSERT_EQ(report.metrics.size(), 1U);
   EXPECT_EQ(report.metrics[0].name, "kafka_client_producer_record_send_total");
   EXPECT_EQ(report.metrics[0].kind, MetricKind::counter);
   EXPECT_EQ(report.metrics[0].value, 7);
-  EXPECT_EQ(decoded(pushed("mine", 7, sum_of(7, cumulative, false))).metrics.at(0).name, "kafka_client_mine");
+  EXPECT_EQ(decoded(metrics_data("mine", 7, sum_of(7, cumulative, false))).metrics.at(0).name, "kafka_client_mine");
 }
 
 TEST(Otlp, drops_unsupported_and_excess_metrics) {
-  const Report differences = decoded(pushed("a", 7, sum_of(7, delta, true)));
-  EXPECT_THAT(differences.metrics, IsEmpty());
-  EXPECT_EQ(differences.dropped, 1U);
-  EXPECT_EQ(decoded(pushed("a", 9, "")).dropped, 1U) << "a histogram";
-  EXPECT_EQ(decoded(pushed(std::string(2000, 'a'), 7, sum_of(1, cumulative, true))).dropped, 1U);
-  const std::string one = pushed("a", 7, sum_of(1, cumulative, true));
-  const Report limited = decoded(one + one + one, 2);
+  const Report deltas = decoded(metrics_data("a", 7, sum_of(7, delta, true)));
+  EXPECT_THAT(deltas.metrics, IsEmpty());
+  EXPECT_EQ(deltas.dropped, 1U);
+  EXPECT_EQ(decoded(metrics_data("a", 9, "")).dropped, 1U) << "a histogram";
+  EXPECT_EQ(decoded(metrics_data(std::string(2000, 'a'), 7, sum_of(1, cumulative, true))).dropped, 1U);
+  const std::string single = metrics_data("a", 7, sum_of(1, cumulative, true));
+  const Report limited = decoded(single + single + single, 2);
   EXPECT_EQ(limited.metrics.size(), 2U);
   EXPECT_EQ(limited.dropped, 1U);
 }
 
 TEST(Otlp, drops_a_metric_with_many_labels) {
   for (const int labels : {16, 17, 50'000}) {
-    const std::string point = message([labels](pbf_writer& to) {
-      for (int i = 0; i < labels; ++i) to.add_message(7, attribute(std::to_string(i), "v"));
+    const std::string point = message([labels](pbf_writer& out) {
+      for (int i = 0; i < labels; ++i) out.add_message(7, attribute(std::to_string(i), "v"));
     });
-    EXPECT_EQ(decoded(pushed("a", 5, message([&](pbf_writer& to) { to.add_message(1, point); }))).dropped,
+    EXPECT_EQ(decoded(metrics_data("a", 5, message([&](pbf_writer& out) { out.add_message(1, point); }))).dropped,
               labels > 16 ? 1U : 0U);
   }
 }
 
 TEST(Otlp, truncated_input_is_an_error_and_empty_input_is_valid) {
-  const std::string whole = pushed("a", 7, sum_of(1, cumulative, true));
+  const std::string whole = metrics_data("a", 7, sum_of(1, cumulative, true));
   for (size_t length = 1; length < whole.size(); ++length)
     EXPECT_FALSE(decode_otlp(to_bytes(whole.substr(0, length)), 10)) << length;
   EXPECT_THAT(decoded("").metrics, IsEmpty());

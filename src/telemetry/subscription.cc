@@ -25,7 +25,7 @@ std::string property_of(const Client& client, std::string_view name) {
 }
 
 // `condition` has the form NAME=PATTERN, which was validated when the config was set.
-bool meets(const Client& client, std::string_view condition) {
+bool matches_condition(const Client& client, std::string_view condition) {
   const size_t equals = std::min(condition.find('='), condition.size() - 1);
   const RE2 pattern(std::string(trimmed(condition.substr(equals + 1))), RE2::Quiet);
   return pattern.ok() && RE2::FullMatch(property_of(client, trimmed(condition.substr(0, equals))), pattern);
@@ -59,11 +59,12 @@ bool has_subscriptions(const metadata::MetadataImage& image) {
 Subscription subscription_of(const Client& client, const metadata::MetadataImage& image) {
   Subscription subscription;
   std::set<std::string> metrics;
-  for (auto at = first_resource(image); at != image.configs.end() && at->first.type == client_metrics; ++at) {
-    const metadata::ConfigMap& settings = *at->second;
+  for (auto it = first_resource(image); it != image.configs.end() && it->first.type == client_metrics; ++it) {
+    const metadata::ConfigMap& settings = *it->second;
     const auto conditions = list_of(settings, "match");
-    if (!std::ranges::all_of(conditions, [&](const std::string& one) { return meets(client, one); })) continue;
-    for (std::string& one : list_of(settings, "metrics")) metrics.insert(std::move(one));
+    if (!std::ranges::all_of(conditions, [&](const std::string& entry) { return matches_condition(client, entry); }))
+      continue;
+    for (std::string& entry : list_of(settings, "metrics")) metrics.insert(std::move(entry));
     if (const auto interval = settings.find("interval.ms"); interval != settings.end())
       subscription.push_interval_ms =
           static_cast<int32_t>(metadata::parse_integer(trimmed(interval->second), 1, subscription.push_interval_ms)

@@ -26,7 +26,7 @@ struct CertificateRequest {
   // {"CN", "localhost"}, most significant RDN first; {"+OU", "x"} joins the previous RDN.
   std::vector<std::pair<std::string, std::string>> name;
   std::string alternative_names;  // "DNS:localhost,IP:127.0.0.1"
-  bool is_authority = false;
+  bool is_ca = false;
   int64_t valid_from_s = -86400;  // relative to now
   int64_t valid_to_s = 86400;
   std::vector<std::pair<int, std::string>> extensions = {};  // {NID_ext_key_usage, "clientAuth"}
@@ -74,11 +74,11 @@ inline void add_extension(X509* certificate, X509* issuer, int kind, const std::
 
 // Without an issuer, the certificate is self-signed.
 inline TestCertificate make_certificate(const CertificateRequest& request, const TestCertificate* issuer = nullptr) {
-  static long last_number = 0;
-  TestCertificate made{.key = {EVP_EC_gen("P-256"), EVP_PKEY_free}, .certificate = {X509_new(), X509_free}};
-  X509* const certificate = made.certificate.get();
+  static long last_serial = 0;
+  TestCertificate generated{.key = {EVP_EC_gen("P-256"), EVP_PKEY_free}, .certificate = {X509_new(), X509_free}};
+  X509* const certificate = generated.certificate.get();
   X509_set_version(certificate, 2);
-  ASN1_INTEGER_set(X509_get_serialNumber(certificate), ++last_number);
+  ASN1_INTEGER_set(X509_get_serialNumber(certificate), ++last_serial);
   X509_gmtime_adj(X509_getm_notBefore(certificate), request.valid_from_s);
   X509_gmtime_adj(X509_getm_notAfter(certificate), request.valid_to_s);
   for (const auto& [type, value] : request.name) {
@@ -88,13 +88,13 @@ inline TestCertificate make_certificate(const CertificateRequest& request, const
   }
   X509* const signer = issuer == nullptr ? certificate : issuer->certificate.get();
   X509_set_issuer_name(certificate, X509_get_subject_name(signer));
-  X509_set_pubkey(certificate, made.key.get());
-  if (request.is_authority) add_extension(certificate, signer, NID_basic_constraints, "critical,CA:TRUE");
+  X509_set_pubkey(certificate, generated.key.get());
+  if (request.is_ca) add_extension(certificate, signer, NID_basic_constraints, "critical,CA:TRUE");
   if (!request.alternative_names.empty())
     add_extension(certificate, signer, NID_subject_alt_name, request.alternative_names);
   for (const auto& [kind, value] : request.extensions) add_extension(certificate, signer, kind, value);
-  X509_sign(certificate, issuer == nullptr ? made.key.get() : issuer->key.get(), EVP_sha256());
-  return made;
+  X509_sign(certificate, issuer == nullptr ? generated.key.get() : issuer->key.get(), EVP_sha256());
+  return generated;
 }
 
 }  // namespace moldau::tls

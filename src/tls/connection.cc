@@ -16,12 +16,12 @@ using runtime::OutputPart;
 using runtime::task;
 
 // Large writes are encrypted and sent in chunks of this size.
-static constexpr uint64_t piece_bytes = 64 << 10;
+static constexpr uint64_t chunk_bytes = 64 << 10;
 static constexpr size_t max_unsent_bytes = 16 << 10;
 static constexpr int64_t turn_us = 500;
 
 // Encryption is CPU-bound, so without yielding a fast peer could monopolize the shard.
-static task<void> let_others_run() {
+static task<void> maybe_yield() {
   const runtime::Shard& shard = runtime::Shard::current();
   if (shard.read_clock_us() - shard.now_us() >= turn_us) co_await runtime::yield();
 }
@@ -43,7 +43,7 @@ void Connection::close() {
   if (std::exchange(is_closed_, true)) return;
   // Sends close_notify if that is possible without blocking. The write task is dropped after sending whatever fits in
   // the socket buffer.
-  if (is_established_ && !writing_.is_locked() && problem_.empty()) {
+  if (is_established_ && !writing_.is_locked() && failure_reason_.empty()) {
     ERR_clear_error();
     SSL_shutdown(ssl_.get());
     const Bytes output = transport_.take_output();
@@ -59,7 +59,7 @@ task<io_result<>> Connection::handshake() {
   if (is_established_) co_return io_result<>{};
   const auto held = co_await handshaking_.lock();
   if (is_established_) co_return io_result<>{};
-  if (!problem_.empty()) co_return failed("complete the TLS handshake with");
+  if (!failure_reason_.empty()) co_return failed("complete the TLS handshake with");
   co_return co_await handshake_once();
 }
 
@@ -67,32 +67,33 @@ task<io_result<>> Connection::handshake_once() {
   const bool is_server = SSL_is_server(ssl_.get()) == 1;
   bool is_first = true;
   while (true) {
-    co_await let_others_run();
+    co_await maybe_yield();
     ERR_clear_error();
     const int outcome = SSL_do_handshake(ssl_.get());
     const int error = outcome == 1 ? SSL_ERROR_NONE : SSL_get_error(ssl_.get(), outcome);
-    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ) problem_ = explain_failure(*ssl_);
+    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ) failure_reason_ = explain_failure(*ssl_);
     if (transport_.unsent_bytes() > 0) {
       const auto held = co_await writing_.lock();
       const auto sent = co_await send_output();
-      if (!sent && problem_.empty()) co_return std::unexpected(sent.error());
+      if (!sent && failure_reason_.empty()) co_return std::unexpected(sent.error());
     }
-    if (!problem_.empty()) co_return failed("complete the TLS handshake with");
+    if (!failure_reason_.empty()) co_return failed("complete the TLS handshake with");
     if (error == SSL_ERROR_NONE) break;
     // Never fill the buffer completely, so that an unauthenticated peer cannot make it grow.
-    const MutableByteView space = transport_.space();
+    const MutableByteView space = transport_.input_buffer();
     const auto received = co_await inner_->read(space.first(space.size() - 1));
     if (!received) co_return std::unexpected(received.error());
     if (*received == 0) {
       // Port probes disconnect without sending anything.
       if (is_server && is_first) co_return fail(runtime::IoError{ECONNRESET, "read from", peer().to_string()});
-      problem_ = is_server ? "the client closed the connection during the TLS handshake"
-                           : "the server closed the connection during the TLS handshake; is this a plaintext listener?";
+      failure_reason_ =
+          is_server ? "the client closed the connection during the TLS handshake"
+                    : "the server closed the connection during the TLS handshake; is this a plaintext listener?";
       co_return failed("complete the TLS handshake with");
     }
-    transport_.filled(*received);
-    if (is_first && !is_tls(transport_.arrived())) {
-      problem_ = describe_plaintext(transport_.arrived(), is_server);
+    transport_.commit_input(*received);
+    if (is_first && !is_tls(transport_.pending_input())) {
+      failure_reason_ = describe_plaintext(transport_.pending_input(), is_server);
       co_return failed("complete the TLS handshake with");
     }
     is_first = false;
@@ -113,7 +114,7 @@ io_result<size_t> Connection::decrypt(MutableByteView into) {
     if (outcome == 1) continue;
     const int error = SSL_get_error(ssl_.get(), outcome);
     if (filled > 0 || error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN) break;
-    if (problem_.empty()) problem_ = explain_failure(*ssl_);
+    if (failure_reason_.empty()) failure_reason_ = explain_failure(*ssl_);
     return failed("decrypt data from");
   }
   return filled;
@@ -122,18 +123,18 @@ io_result<size_t> Connection::decrypt(MutableByteView into) {
 task<io_result<size_t>> Connection::read(MutableByteView into) {
   if (!is_established_) MOLDAU_CO_CHECK(co_await handshake());
   while (true) {
-    co_await let_others_run();
+    co_await maybe_yield();
     const auto decrypted = decrypt(into);
     // OpenSSL's responses to post-handshake messages, such as KeyUpdate, are buffered until the next write.
     if (transport_.unsent_bytes() > max_unsent_bytes) {
-      problem_ = "the peer sent too many key update requests";
+      failure_reason_ = "the peer sent too many key update requests";
       co_return failed("decrypt data from");
     }
     if (!decrypted || *decrypted > 0) co_return decrypted;
     if ((SSL_get_shutdown(ssl_.get()) & SSL_RECEIVED_SHUTDOWN) != 0) co_return size_t{0};
-    const auto received = co_await inner_->read(transport_.space());
+    const auto received = co_await inner_->read(transport_.input_buffer());
     if (!received || *received == 0) co_return received;
-    transport_.filled(*received);
+    transport_.commit_input(*received);
   }
 }
 
@@ -146,12 +147,12 @@ task<io_result<>> Connection::send_output() {
 }
 
 task<io_result<>> Connection::send_encrypted(ByteView bytes) {
-  co_await let_others_run();
+  co_await maybe_yield();
   while (!bytes.empty()) {
     ERR_clear_error();
     size_t done = 0;
     if (SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &done) != 1) {
-      if (problem_.empty()) problem_ = explain_failure(*ssl_);  // keep the first error
+      if (failure_reason_.empty()) failure_reason_ = explain_failure(*ssl_);  // keep the first error
       co_return failed("encrypt data for");
     }
     bytes = bytes.subspan(done);
@@ -165,15 +166,15 @@ task<io_result<>> Connection::write(std::span<const OutputPart> parts) {
   const auto held = co_await writing_.lock();
   uint64_t total_bytes = 0;
   for (const OutputPart& part : parts) total_bytes += part.file == nullptr ? part.bytes.size() : part.file_size_bytes;
-  const size_t capacity = std::min(total_bytes, piece_bytes);
+  const size_t capacity = std::min(total_bytes, chunk_bytes);
   const auto gathered = std::make_unique_for_overwrite<std::byte[]>(capacity);
   size_t gathered_bytes = 0;
   for (const OutputPart& part : parts) {
     const uint64_t size = part.file == nullptr ? part.bytes.size() : part.file_size_bytes;
     for (uint64_t done = 0; done < size;) {
-      if (part.file == nullptr && gathered_bytes == 0 && size - done >= piece_bytes) {
-        MOLDAU_CO_CHECK(co_await send_encrypted(part.bytes.subspan(done, piece_bytes)));
-        done += piece_bytes;
+      if (part.file == nullptr && gathered_bytes == 0 && size - done >= chunk_bytes) {
+        MOLDAU_CO_CHECK(co_await send_encrypted(part.bytes.subspan(done, chunk_bytes)));
+        done += chunk_bytes;
         continue;
       }
       const size_t step = std::min<uint64_t>(size - done, capacity - gathered_bytes);

@@ -21,7 +21,7 @@ class Connection final : public runtime::Connection {
 
   runtime::task<runtime::io_result<>> handshake();
   // Why TLS failed, without a trailing period; empty if it has not failed.
-  [[nodiscard]] const std::string& problem() const { return problem_; }
+  [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
   // The negotiated version, such as "TLSv1.3". Valid after the handshake.
   [[nodiscard]] std::string version() const { return SSL_get_version(ssl_.get()); }
   // The peer's certificate; null if it presented none. Valid after the handshake.
@@ -49,7 +49,7 @@ class Connection final : public runtime::Connection {
   runtime::Mutex writing_;
   bool is_established_ = false;
   bool is_closed_ = false;
-  std::string problem_;
+  std::string failure_reason_;
 };
 
 }  // namespace moldau::tls

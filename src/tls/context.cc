@@ -24,34 +24,34 @@ static int64_t expiry_s(const X509& certificate) {
   return int64_t{days} * 86400 + seconds;
 }
 
-static std::optional<int64_t> first_expiry_s(SSL_CTX& context) {
-  const X509* const own = SSL_CTX_get0_certificate(&context);
-  if (own == nullptr) return std::nullopt;
-  int64_t first_s = expiry_s(*own);
+static std::optional<int64_t> earliest_expiry_s(SSL_CTX& context) {
+  const X509* const leaf = SSL_CTX_get0_certificate(&context);
+  if (leaf == nullptr) return std::nullopt;
+  int64_t first_s = expiry_s(*leaf);
   STACK_OF(X509)* issuers = nullptr;
   SSL_CTX_get0_chain_certs(&context, &issuers);
   for (int i = 0; i < sk_X509_num(issuers); ++i) first_s = std::min(first_s, expiry_s(*sk_X509_value(issuers, i)));
   return first_s;
 }
 
-task<Context::Checksums> Context::look_at(runtime::FileSystem& files, const Settings& settings) {
+task<Context::Checksums> Context::store_checksums(runtime::FileSystem& files, const Settings& settings) {
   Checksums checksums{};
   size_t i = 0;
   for (const std::string_view key : {"ssl.keystore.location", "ssl.truststore.location"}) {
     uint32_t& checksum = checksums[i++];
     const std::string* path = settings.find(key);
     if (path == nullptr) continue;
-    if (const auto bytes = co_await files.read_foreign(*path, store_bytes_max)) checksum = crc32c(*bytes);
+    if (const auto bytes = co_await files.read_external(*path, max_store_bytes)) checksum = crc32c(*bytes);
   }
   co_return checksums;
 }
 
-bool Context::names(const std::string& host) const {
+bool Context::matches_host(const std::string& host) const {
   const std::shared_ptr<const Loaded> loaded = loaded_.load();
-  X509* const own = loaded == nullptr ? nullptr : SSL_CTX_get0_certificate(loaded->context.get());
-  if (own == nullptr) return true;
-  return runtime::address_bytes(host).empty() ? X509_check_host(own, host.data(), host.size(), 0, nullptr) == 1
-                                              : X509_check_ip_asc(own, host.c_str(), 0) == 1;
+  X509* const leaf = loaded == nullptr ? nullptr : SSL_CTX_get0_certificate(loaded->context.get());
+  if (leaf == nullptr) return true;
+  return runtime::address_bytes(host).empty() ? X509_check_host(leaf, host.data(), host.size(), 0, nullptr) == 1
+                                              : X509_check_ip_asc(leaf, host.c_str(), 0) == 1;
 }
 
 std::optional<int64_t> Context::expires_s() const {
@@ -73,20 +73,20 @@ std::shared_ptr<Context> Context::make_client_context() const {
 }
 
 task<bool> Context::is_current(runtime::FileSystem& files, const Settings& settings) const {
-  co_return settings == settings_&& co_await look_at(files, settings) == checksums_;
+  co_return settings == settings_&& co_await store_checksums(files, settings) == checksums_;
 }
 
 task<result<void, std::string>> Context::load(runtime::Environment& environment, Settings settings) {
   // Compute the checksums first, so that a file that changes during the load is reloaded later.
-  const Checksums checksums = co_await look_at(environment.files(), settings);
+  const Checksums checksums = co_await store_checksums(environment.files(), settings);
   const std::string_view identification = "ssl.endpoint.identification.algorithm";
   Loaded loaded;
-  loaded.checks_server_name = !settings.is_emptied(identification);
+  loaded.checks_server_name = !settings.is_explicitly_empty(identification);
   if (const std::string* algorithm = settings.find(identification);
       algorithm != nullptr && *algorithm != "https" && *algorithm != "HTTPS")
     co_return fail(fmt::format("{}: {} is neither https nor empty", settings.name(identification), *algorithm));
   MOLDAU_CO_TRY(loaded.context, co_await make_ssl_context(environment, settings, side_));
-  loaded.expires_s = first_expiry_s(*loaded.context);
+  loaded.expires_s = earliest_expiry_s(*loaded.context);
   settings_ = std::move(settings);
   checksums_ = checksums;
   loaded_.store(std::make_shared<const Loaded>(std::move(loaded)));

@@ -29,7 +29,7 @@ class Context {
   // Whether the settings and the store files are unchanged since the last successful load().
   [[nodiscard]] runtime::task<bool> is_current(runtime::FileSystem& files, const Settings& settings) const;
   // Whether this context's certificate passes hostname verification for `host`. True if there is no certificate.
-  [[nodiscard]] bool names(const std::string& host) const;
+  [[nodiscard]] bool matches_host(const std::string& host) const;
   // The earliest expiry in the presented certificate chain, in seconds since the epoch; null if there is no
   // certificate. Thread-safe.
   [[nodiscard]] std::optional<int64_t> expires_s() const;
@@ -48,7 +48,7 @@ class Context {
 
   // Checksums of the keystore and truststore files; 0: no file.
   using Checksums = std::array<uint32_t, 2>;
-  static runtime::task<Checksums> look_at(runtime::FileSystem& files, const Settings& settings);
+  static runtime::task<Checksums> store_checksums(runtime::FileSystem& files, const Settings& settings);
 
   Side side_;
   Settings settings_;

@@ -29,7 +29,7 @@ std::string_view keyword_of(const ASN1_OBJECT* type) {
   return {};
 }
 
-std::string number_of(const ASN1_OBJECT* type) {
+std::string oid_of(const ASN1_OBJECT* type) {
   std::string text(static_cast<size_t>(OBJ_obj2txt(nullptr, 0, type, 1)) + 1, '\0');
   OBJ_obj2txt(text.data(), static_cast<int>(text.size()), type, 1);
   text.pop_back();
@@ -41,14 +41,14 @@ std::string escaped(std::string_view value) {
   const size_t first = value.find_first_not_of(' ');
   const size_t last = value.find_last_not_of(' ');
   for (size_t i = 0; i < value.size(); ++i) {
-    const char each = value[i];
-    if (each == '\0') {
+    const char c = value[i];
+    if (c == '\0') {
       text += "\\00";
       continue;
     }
-    const bool is_outer_space = each == ' ' && (first == std::string_view::npos || i < first || i > last);
-    if (is_outer_space || std::string_view(",=+<>#;\"\\").contains(each)) text += '\\';
-    text += each;
+    const bool is_outer_space = c == ' ' && (first == std::string_view::npos || i < first || i > last);
+    if (is_outer_space || std::string_view(",=+<>#;\"\\").contains(c)) text += '\\';
+    text += c;
   }
   return text;
 }
@@ -79,7 +79,7 @@ std::string attribute(const X509_NAME_ENTRY* entry) {
   const ASN1_STRING* value = X509_NAME_ENTRY_get_data(entry);
   if (const std::string_view keyword = keyword_of(type); !keyword.empty())
     return std::string(keyword) + "=" + value_of(value);
-  return number_of(type) + "=" + encoded(value);
+  return oid_of(type) + "=" + encoded(value);
 }
 
 }  // namespace
@@ -88,20 +88,20 @@ std::string attribute(const X509_NAME_ENTRY* entry) {
 std::string subject_of(const X509& certificate) {
   const X509_NAME* name = X509_get_subject_name(&certificate);
   std::string text;
-  int part = -1;
-  std::string of_part;
+  int rdn_index = -1;
+  std::string rdn;
   for (int i = 0; i < X509_NAME_entry_count(name); ++i) {
     const X509_NAME_ENTRY* entry = X509_NAME_get_entry(name, i);
-    if (X509_NAME_ENTRY_set(entry) == part) {
-      of_part += "+" + attribute(entry);
+    if (X509_NAME_ENTRY_set(entry) == rdn_index) {
+      rdn += "+" + attribute(entry);
       continue;
     }
-    if (!of_part.empty()) text = text.empty() ? of_part : of_part + "," + text;
-    part = X509_NAME_ENTRY_set(entry);
-    of_part = attribute(entry);
+    if (!rdn.empty()) text = text.empty() ? rdn : rdn + "," + text;
+    rdn_index = X509_NAME_ENTRY_set(entry);
+    rdn = attribute(entry);
   }
-  if (text.empty()) return of_part;
-  return of_part + "," + text;
+  if (text.empty()) return rdn;
+  return rdn + "," + text;
 }
 
 }  // namespace moldau::tls

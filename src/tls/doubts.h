@@ -10,7 +10,7 @@
 namespace moldau::tls {
 
 // Each warning includes the config key and how to fix it. `trusted` is empty if no truststore is configured.
-[[nodiscard]] std::vector<std::string> doubts_about(const Settings& settings, const Identity& identity,
-                                                    const Certificates& trusted);
+[[nodiscard]] std::vector<std::string> config_warnings(const Settings& settings, const Identity& identity,
+                                                       const Certificates& trusted);
 
 }  // namespace moldau::tls

@@ -12,36 +12,39 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-const TestCertificate top = make_certificate({.name = {{"CN", "top"}}, .is_authority = true});
-const TestCertificate between = make_certificate({.name = {{"CN", "between"}}, .is_authority = true}, &top);
-const TestCertificate node = make_certificate({.name = {{"CN", "node"}}}, &between);
+const TestCertificate root_ca = make_certificate({.name = {{"CN", "top"}}, .is_ca = true});
+const TestCertificate intermediate_ca = make_certificate({.name = {{"CN", "between"}}, .is_ca = true}, &root_ca);
+const TestCertificate node = make_certificate({.name = {{"CN", "node"}}}, &intermediate_ca);
 
-std::vector<std::string> doubts(const Settings::Given& given, const std::string& keystore,
-                                const std::string& truststore) {
+std::vector<std::string> warnings_for(const Settings::Map& configs, const std::string& keystore,
+                                      const std::string& truststore) {
   auto store = read_pem_keys(keystore, "");
   EXPECT_TRUE(store);
   const auto identity = make_identity(std::move(*store));
   EXPECT_TRUE(identity);
   Certificates trusted;
   if (!truststore.empty()) trusted = *read_pem_trust(truststore);
-  return doubts_about(Settings(given), *identity, trusted);
+  return config_warnings(Settings(configs), *identity, trusted);
 }
 
 TEST(TlsConfigWarnings, client_auth_without_a_truststore) {
-  const std::string keystore = node.key_pem() + node.certificate_pem() + between.certificate_pem();
-  EXPECT_THAT(doubts({{"ssl.client.auth", "required"}}, keystore, ""),
+  const std::string keystore = node.key_pem() + node.certificate_pem() + intermediate_ca.certificate_pem();
+  EXPECT_THAT(warnings_for({{"ssl.client.auth", "required"}}, keystore, ""),
               ElementsAre(AllOf(HasSubstr("ssl.client.auth=required"), HasSubstr("ssl.truststore.location"))));
-  EXPECT_THAT(doubts({{"ssl.client.auth", "none"}}, keystore, ""), IsEmpty());
-  EXPECT_THAT(doubts({{"ssl.client.auth", "required"}}, keystore, top.certificate_pem()), IsEmpty());
+  EXPECT_THAT(warnings_for({{"ssl.client.auth", "none"}}, keystore, ""), IsEmpty());
+  EXPECT_THAT(warnings_for({{"ssl.client.auth", "required"}}, keystore, root_ca.certificate_pem()), IsEmpty());
 }
 
 TEST(TlsConfigWarnings, an_intermediate_certificate_is_missing) {
   const std::string own = node.key_pem() + node.certificate_pem();
-  EXPECT_THAT(doubts({}, own, top.certificate_pem()), ElementsAre(HasSubstr("the issuer of CN=node is neither")));
-  EXPECT_THAT(doubts({}, own, top.certificate_pem() + between.certificate_pem()), IsEmpty());
-  EXPECT_THAT(doubts({}, own + between.certificate_pem(), top.certificate_pem()), IsEmpty());
-  EXPECT_THAT(doubts({}, own + between.certificate_pem() + top.certificate_pem(), node.certificate_pem()), IsEmpty());
-  EXPECT_THAT(doubts({}, own, ""), IsEmpty()) << "the trusted CAs are unknown";
+  EXPECT_THAT(warnings_for({}, own, root_ca.certificate_pem()),
+              ElementsAre(HasSubstr("the issuer of CN=node is neither")));
+  EXPECT_THAT(warnings_for({}, own, root_ca.certificate_pem() + intermediate_ca.certificate_pem()), IsEmpty());
+  EXPECT_THAT(warnings_for({}, own + intermediate_ca.certificate_pem(), root_ca.certificate_pem()), IsEmpty());
+  EXPECT_THAT(
+      warnings_for({}, own + intermediate_ca.certificate_pem() + root_ca.certificate_pem(), node.certificate_pem()),
+      IsEmpty());
+  EXPECT_THAT(warnings_for({}, own, ""), IsEmpty()) << "the trusted CAs are unknown";
 }
 
 }  // namespace

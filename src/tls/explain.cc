@@ -21,8 +21,8 @@ static std::string explain_alert(const SSL& ssl, std::string_view reason) {
 }
 
 // Returns advice for a certificate verification error.
-static std::string_view cure_for(long refusal) {
-  switch (refusal) {
+static std::string_view advice_for(long verify_error) {
+  switch (verify_error) {
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
       return "; connect using a host name listed in the certificate";
@@ -43,7 +43,7 @@ std::string explain_failure(const SSL& ssl) {
   const std::string reason = take_openssl_error();
   if (const long verified = SSL_get_verify_result(&ssl); verified != X509_V_OK)
     return fmt::format("peer certificate verification failed: {}{}", X509_verify_cert_error_string(verified),
-                       cure_for(verified));
+                       advice_for(verified));
   if (reason.contains("alert")) return explain_alert(ssl, reason);
   if (reason_code == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
     return "the client presented no certificate, but ssl.client.auth=required";

@@ -18,7 +18,7 @@ static std::string text_of(const ASN1_TIME* time) {
                      parts.tm_hour, parts.tm_min);
 }
 
-static bool has_signed_itself(const X509* certificate) { return has_signed(*certificate, *certificate); }
+static bool is_self_signed(const X509* certificate) { return has_signed(*certificate, *certificate); }
 
 result<Identity, std::string> make_identity(KeyStore store) {
   if (!store.key)
@@ -26,27 +26,27 @@ result<Identity, std::string> make_identity(KeyStore store) {
   if (store.certificates.empty())
     return fail(std::string("it contains a private key but no certificate; append the certificate chain"));
   auto& certificates = store.certificates;
-  const auto own = std::ranges::find_if(certificates, [&](const CertificatePtr& each) {
-    return X509_check_private_key(each.get(), store.key.get()) == 1;
+  const auto leaf = std::ranges::find_if(certificates, [&](const CertificatePtr& candidate) {
+    return X509_check_private_key(candidate.get(), store.key.get()) == 1;
   });
   ERR_clear_error();
-  if (own == certificates.end())
+  if (leaf == certificates.end())
     return fail(
         std::string("its private key does not match its certificate; use the key that the certificate was issued for"));
-  Identity identity{.key = std::move(store.key), .certificate = std::move(*own)};
-  certificates.erase(own);
+  Identity identity{.key = std::move(store.key), .certificate = std::move(*leaf)};
+  certificates.erase(leaf);
   const ASN1_TIME* end = X509_get0_notAfter(identity.certificate.get());
   if (X509_cmp_current_time(end) < 0)
     return fail(fmt::format("its certificate expired on {}; get a new one from its issuer", text_of(end)));
   const ASN1_TIME* begin = X509_get0_notBefore(identity.certificate.get());
   if (X509_cmp_current_time(begin) > 0)
     return fail(fmt::format("its certificate is not valid before {}; check this machine's clock", text_of(begin)));
-  identity.has_root = has_signed_itself(identity.certificate.get());
+  identity.has_root = is_self_signed(identity.certificate.get());
   for (const X509* last = identity.certificate.get(); !identity.has_root;) {
-    const auto issuer =
-        std::ranges::find_if(certificates, [&](const CertificatePtr& each) { return has_signed(*each, *last); });
+    const auto issuer = std::ranges::find_if(
+        certificates, [&](const CertificatePtr& candidate) { return has_signed(*candidate, *last); });
     if (issuer == certificates.end()) break;
-    identity.has_root = has_signed_itself(issuer->get());
+    identity.has_root = is_self_signed(issuer->get());
     if (identity.has_root) break;
     identity.issuers.push_back(std::move(*issuer));
     certificates.erase(issuer);

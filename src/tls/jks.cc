@@ -89,15 +89,15 @@ class Input {
 CertificatePtr read_certificate(Input& input, uint32_t version) {
   if (version >= 2) input.text();
   const ByteView der = input.take(input.number());
-  const auto* at = reinterpret_cast<const unsigned char*>(der.data());
-  return CertificatePtr(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
+  const auto* cursor = reinterpret_cast<const unsigned char*>(der.data());
+  return CertificatePtr(d2i_X509(nullptr, &cursor, static_cast<long>(der.size())));
 }
 
 // Null if the password is wrong or the data is corrupt.
 KeyPtr decrypt_key(ByteView bytes, ByteView password) {
-  const auto* at = reinterpret_cast<const unsigned char*>(bytes.data());
+  const auto* cursor = reinterpret_cast<const unsigned char*>(bytes.data());
   const std::unique_ptr<X509_SIG, Free<X509_SIG_free>> envelope(
-      d2i_X509_SIG(nullptr, &at, static_cast<long>(bytes.size())));
+      d2i_X509_SIG(nullptr, &cursor, static_cast<long>(bytes.size())));
   if (!envelope) return nullptr;
   const ASN1_OCTET_STRING* octets = nullptr;
   X509_SIG_get0(envelope.get(), nullptr, &octets);
@@ -113,8 +113,8 @@ KeyPtr decrypt_key(ByteView bytes, ByteView password) {
   }
   KeyPtr decrypted;
   if (equal(sha1({password, key}), data.last(digest_size))) {
-    const auto* key_at = reinterpret_cast<const unsigned char*>(key.data());
-    decrypted.reset(d2i_AutoPrivateKey(nullptr, &key_at, static_cast<long>(key.size())));
+    const auto* key_cursor = reinterpret_cast<const unsigned char*>(key.data());
+    decrypted.reset(d2i_AutoPrivateKey(nullptr, &key_cursor, static_cast<long>(key.size())));
   }
   OPENSSL_cleanse(key.data(), key.size());
   return decrypted;
@@ -126,8 +126,8 @@ struct Entry {
 };
 
 result<std::vector<Entry>, StoreError> read_entries(ByteView bytes, std::string_view password) {
-  const StoreError damaged{.detail = "it is corrupt"};
-  if (bytes.size() < digest_size) return fail(damaged);
+  const StoreError corrupt{.detail = "it is corrupt"};
+  if (bytes.size() < digest_size) return fail(corrupt);
   const ByteView content = bytes.first(bytes.size() - digest_size);
   // Like Java, skip the integrity check if there is no password.
   if (!password.empty() &&
@@ -142,15 +142,15 @@ result<std::vector<Entry>, StoreError> read_entries(ByteView bytes, std::string_
     const uint32_t kind = input.number();
     input.text();
     input.take(sizeof(int64_t));
-    if (kind != private_key_entry && kind != trusted_entry) return fail(damaged);
+    if (kind != private_key_entry && kind != trusted_entry) return fail(corrupt);
     Entry& entry = entries.emplace_back();
     if (kind == private_key_entry) entry.encrypted_key = input.take(input.number());
     for (uint32_t more = kind == trusted_entry ? 1 : input.number(); more > 0 && !input.failed(); --more) {
       entry.certificates.push_back(read_certificate(input, version));
-      if (!entry.certificates.back()) return fail(damaged);
+      if (!entry.certificates.back()) return fail(corrupt);
     }
   }
-  if (input.failed()) return fail(damaged);
+  if (input.failed()) return fail(corrupt);
   return entries;
 }
 

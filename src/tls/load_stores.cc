@@ -29,19 +29,19 @@ constexpr StoreKeys truststore{"ssl.truststore.location", "ssl.truststore.passwo
                                "ssl.truststore.type"};
 
 // The store's config key and path, for error messages.
-std::string place_of(const Settings& settings, const StoreKeys& keys) {
+std::string store_location(const Settings& settings, const StoreKeys& keys) {
   const std::string* path = settings.find(keys.location);
   if (path == nullptr || settings.find(keys.certificates) != nullptr) return settings.name(keys.certificates);
   return fmt::format("{} {}", settings.name(keys.location), *path);
 }
 
 std::string describe(const Settings& settings, const StoreKeys& keys, const StoreError& error) {
-  const std::string place = place_of(settings, keys);
+  const std::string location = store_location(settings, keys);
   if (error.kind == StoreError::Kind::wrong_store_password)
-    return fmt::format("{} cannot unlock {}: {}", settings.name(keys.password), place, error.detail);
+    return fmt::format("{} cannot unlock {}: {}", settings.name(keys.password), location, error.detail);
   if (error.kind == StoreError::Kind::wrong_key_password)
-    return fmt::format("{} cannot unlock the key in {}: {}", settings.name("ssl.key.password"), place, error.detail);
-  return fmt::format("{}: {}", place, error.detail);
+    return fmt::format("{} cannot unlock the key in {}: {}", settings.name("ssl.key.password"), location, error.detail);
+  return fmt::format("{}: {}", location, error.detail);
 }
 
 // Empty if no file is configured.
@@ -55,11 +55,11 @@ task<result<Bytes, std::string>> read_store_file(runtime::Environment& environme
           settings.name(keys.type), type));
   const std::string path = text_of(settings, keys.location);
   if (path.empty()) co_return Bytes{};
-  auto bytes = co_await environment.files().read_foreign(path, store_bytes_max);
+  auto bytes = co_await environment.files().read_external(path, max_store_bytes);
   if (!bytes)
     co_return fail(fmt::format("{}: {}. Check the path and the file permissions", settings.name(keys.location),
                                bytes.error().message()));
-  if (bytes->empty()) co_return fail(fmt::format("{}: it is empty", place_of(settings, keys)));
+  if (bytes->empty()) co_return fail(fmt::format("{}: it is empty", store_location(settings, keys)));
   co_return *std::move(bytes);
 }
 
@@ -80,7 +80,7 @@ task<result<std::optional<Identity>, std::string>> load_identity(runtime::Enviro
   });
   if (!store) co_return fail(describe(settings, keystore, store.error()));
   auto identity = make_identity(std::move(*store));
-  if (!identity) co_return fail(fmt::format("{}: {}", place_of(settings, keystore), identity.error()));
+  if (!identity) co_return fail(fmt::format("{}: {}", store_location(settings, keystore), identity.error()));
   co_return *std::move(identity);
 }
 
@@ -94,7 +94,7 @@ task<result<Certificates, std::string>> load_trust(runtime::Environment& environ
       [&] { trusted = inline_pem.empty() ? read_trust_store(bytes, password) : read_pem_trust(inline_pem); });
   if (!trusted) co_return fail(describe(settings, truststore, trusted.error()));
   if (trusted->empty())
-    co_return fail(fmt::format("{}: it contains no trusted certificates", place_of(settings, truststore)));
+    co_return fail(fmt::format("{}: it contains no trusted certificates", store_location(settings, truststore)));
   co_return *std::move(trusted);
 }
 

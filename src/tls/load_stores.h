@@ -11,7 +11,7 @@
 
 namespace moldau::tls {
 
-constexpr uint64_t store_bytes_max = 16 << 20;
+constexpr uint64_t max_store_bytes = 16 << 20;
 
 // Returns nullopt if no keystore is configured.
 [[nodiscard]] runtime::task<result<std::optional<Identity>, std::string>> load_identity(

@@ -19,17 +19,18 @@ using Done = result<void, std::string>;
 
 namespace {
 
-constexpr size_t client_certificate_bytes_max = 64 << 10;
+constexpr size_t max_client_certificate_bytes = 64 << 10;
 // Java rejects handshake messages larger than 32 KiB (jdk.tls.maxHandshakeMessageSize).
-constexpr size_t authority_names_bytes_max = 31 << 10;
+constexpr size_t max_ca_names_bytes = 31 << 10;
 
 // Completes the chain from the truststore if the keystore lacks its intermediate CA. OpenSSL's automatic chain building
 // matches by name, and might present a CA that did not sign the certificate, which Java rejects.
 void add_trusted_issuer(SSL_CTX& context, const Identity& identity, const Certificates& trusted) {
   SSL_CTX_set_mode(&context, SSL_MODE_NO_AUTO_CHAIN);
   if (identity.has_root || !identity.issuers.empty()) return;
-  const auto issuer = std::ranges::find_if(trusted, [&](const CertificatePtr& each) {
-    return X509_cmp_current_time(X509_get0_notAfter(each.get())) > 0 && has_signed(*each, *identity.certificate);
+  const auto issuer = std::ranges::find_if(trusted, [&](const CertificatePtr& certificate) {
+    return X509_cmp_current_time(X509_get0_notAfter(certificate.get())) > 0 &&
+           has_signed(*certificate, *identity.certificate);
   });
   if (issuer != trusted.end() && !has_signed(**issuer, **issuer)) SSL_CTX_add1_chain_cert(&context, issuer->get());
 }
@@ -64,31 +65,32 @@ Done use_protocols(SSL_CTX& context, const Settings& settings) {
   const std::string_view key = "ssl.enabled.protocols";
   std::vector<std::string> names = settings.list(key);
   if (names.empty()) names = {"TLSv1.2", "TLSv1.3"};
-  const bool has_2 = std::ranges::find(names, "TLSv1.2") != names.end();
-  const bool has_3 = std::ranges::find(names, "TLSv1.3") != names.end();
-  if (!has_2 && !has_3)
+  const bool has_tls12 = std::ranges::find(names, "TLSv1.2") != names.end();
+  const bool has_tls13 = std::ranges::find(names, "TLSv1.3") != names.end();
+  if (!has_tls12 && !has_tls13)
     return fail(
         fmt::format("{}: Moldau supports only TLSv1.2 and TLSv1.3; older versions are insecure", settings.name(key)));
-  SSL_CTX_set_min_proto_version(&context, has_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
-  SSL_CTX_set_max_proto_version(&context, has_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
+  SSL_CTX_set_min_proto_version(&context, has_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION);
+  SSL_CTX_set_max_proto_version(&context, has_tls13 ? TLS1_3_VERSION : TLS1_2_VERSION);
   return use_cipher_suites(context, settings);
 }
 
 // A client with several certificates selects one by these CA names (RFC 8446, 4.2.4). A partial list would stop clients
 // of the omitted CAs from presenting a certificate.
-void name_authorities(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
+void advertise_cas(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
   const auto is_less = [](X509* a, X509* b) { return X509_subject_name_cmp(a, b) < 0; };
   std::set<X509*, decltype(is_less)> by_subject;
   size_t size_bytes = 0;
-  for (const CertificatePtr& each : trusted)
-    if (by_subject.insert(each.get()).second)
-      size_bytes += sizeof(uint16_t) + static_cast<size_t>(i2d_X509_NAME(X509_get_subject_name(each.get()), nullptr));
-  if (size_bytes > authority_names_bytes_max)
+  for (const CertificatePtr& certificate : trusted)
+    if (by_subject.insert(certificate.get()).second)
+      size_bytes +=
+          sizeof(uint16_t) + static_cast<size_t>(i2d_X509_NAME(X509_get_subject_name(certificate.get()), nullptr));
+  if (size_bytes > max_ca_names_bytes)
     return log_warning(
         "{}: the subjects of its {} certificates do not fit in a TLS CertificateRequest, so none are sent. A client "
         "with several certificates may present the wrong one: trust CAs instead of individual client certificates",
         settings.name("ssl.truststore.location"), trusted.size());
-  for (X509* each : by_subject) SSL_CTX_add_client_CA(&context, each);
+  for (X509* certificate : by_subject) SSL_CTX_add_client_CA(&context, certificate);
 }
 
 Done use_client_authentication(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
@@ -98,8 +100,8 @@ Done use_client_authentication(SSL_CTX& context, const Settings& settings, const
     return fail(
         fmt::format("{}: {} is invalid; must be required, requested or none", settings.name("ssl.client.auth"), *mode));
   SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | (*mode == "required" ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
-  SSL_CTX_set_max_cert_list(&context, client_certificate_bytes_max);
-  name_authorities(context, settings, trusted);
+  SSL_CTX_set_max_cert_list(&context, max_client_certificate_bytes);
+  advertise_cas(context, settings, trusted);
   return {};
 }
 
@@ -125,7 +127,7 @@ task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& 
     co_return context;
   }
   MOLDAU_CO_CHECK(use_client_authentication(*context, settings, trusted));
-  for (const std::string& doubt : doubts_about(settings, *identity, trusted)) log_warning("{}", doubt);
+  for (const std::string& warning : config_warnings(settings, *identity, trusted)) log_warning("{}", warning);
   // Session resumption uses stateless tickets, so no server-side cache is needed.
   constexpr unsigned char session_context[] = "moldau";
   SSL_CTX_set_session_id_context(context.get(), session_context, sizeof session_context - 1);

@@ -11,17 +11,18 @@ namespace moldau::tls {
 namespace {
 
 // A parsed PKCS#12 file and its password.
-struct Opened {
+struct Pkcs12File {
   std::unique_ptr<PKCS12, Free<PKCS12_free>> file;
   std::optional<std::string> password;  // nullopt: no password, which differs from an empty password
 
   [[nodiscard]] const char* text() const { return password ? password->c_str() : nullptr; }
 };
 
-result<Opened, StoreError> open(ByteView bytes, std::string_view password) {
+result<Pkcs12File, StoreError> open(ByteView bytes, std::string_view password) {
   ERR_clear_error();
-  const auto* at = reinterpret_cast<const unsigned char*>(bytes.data());
-  Opened opened{.file{d2i_PKCS12(nullptr, &at, static_cast<long>(bytes.size()))}, .password = std::string(password)};
+  const auto* cursor = reinterpret_cast<const unsigned char*>(bytes.data());
+  Pkcs12File opened{.file{d2i_PKCS12(nullptr, &cursor, static_cast<long>(bytes.size()))},
+                    .password = std::string(password)};
   if (!opened.file) return fail(StoreError{.detail = "it is corrupt, or not in PEM, PKCS#12 or JKS format"});
   if (PKCS12_mac_present(opened.file.get()) != 1 || PKCS12_verify_mac(opened.file.get(), opened.text(), -1) == 1)
     return opened;
@@ -43,7 +44,7 @@ StoreError unreadable() {
 // Runs `read`, and on failure retries with OpenSSL 3's legacy provider, which has the ciphers that old keytool and
 // openssl versions used (RC2-40). The provider is unloaded on return, so that nothing else in the process uses them.
 template <class Read>
-bool read_with_old_ciphers_too(Read read) {
+bool read_with_legacy_fallback(Read read) {
   if (read()) return true;
   const std::unique_ptr<OSSL_PROVIDER, Free<OSSL_PROVIDER_unload>> legacy(OSSL_PROVIDER_try_load(nullptr, "legacy", 1));
   return legacy != nullptr && read();
@@ -53,20 +54,20 @@ bool read_with_old_ciphers_too(Read read) {
 bool is_marked_as_trusted(const PKCS12_SAFEBAG* bag) {
   const STACK_OF(X509_ATTRIBUTE)* attributes = PKCS12_SAFEBAG_get0_attrs(bag);
   for (int i = 0; i < sk_X509_ATTRIBUTE_num(attributes); ++i) {
-    std::array<char, 64> number{};
-    OBJ_obj2txt(number.data(), number.size(), X509_ATTRIBUTE_get0_object(sk_X509_ATTRIBUTE_value(attributes, i)), 1);
-    if (std::string_view(number.data()) == "2.16.840.1.113894.746875.1.1") return true;
+    std::array<char, 64> oid{};
+    OBJ_obj2txt(oid.data(), oid.size(), X509_ATTRIBUTE_get0_object(sk_X509_ATTRIBUTE_value(attributes, i)), 1);
+    if (std::string_view(oid.data()) == "2.16.840.1.113894.746875.1.1") return true;
   }
   return false;
 }
 
-struct Found {
+struct BagContents {
   Certificates trusted;  // marked as trusted, or a key's leaf certificate
   Certificates others;
   bool has_key = false;
 };
 
-void look_into(const STACK_OF(PKCS12_SAFEBAG) * bags, Found& found) {
+void collect_bags(const STACK_OF(PKCS12_SAFEBAG) * bags, BagContents& found) {
   for (int i = 0; i < sk_PKCS12_SAFEBAG_num(bags); ++i) {
     const PKCS12_SAFEBAG* bag = sk_PKCS12_SAFEBAG_value(bags, i);
     const int kind = PKCS12_SAFEBAG_get_nid(bag);
@@ -82,40 +83,40 @@ void look_into(const STACK_OF(PKCS12_SAFEBAG) * bags, Found& found) {
 }  // namespace
 
 KeyStoreResult read_pkcs12_keys(ByteView bytes, const StorePasswords& passwords) {
-  MOLDAU_TRY(const Opened opened, open(bytes, passwords.store));
+  MOLDAU_TRY(const Pkcs12File opened, open(bytes, passwords.store));
   EVP_PKEY* key = nullptr;
-  X509* own = nullptr;
+  X509* leaf = nullptr;
   STACK_OF(X509)* others = nullptr;
-  if (!read_with_old_ciphers_too(
-          [&] { return PKCS12_parse(opened.file.get(), opened.text(), &key, &own, &others) == 1; }))
+  if (!read_with_legacy_fallback(
+          [&] { return PKCS12_parse(opened.file.get(), opened.text(), &key, &leaf, &others) == 1; }))
     return fail(unreadable());
   KeyStore store;
   store.key.reset(key);
-  if (own != nullptr) store.certificates.emplace_back(own);
+  if (leaf != nullptr) store.certificates.emplace_back(leaf);
   for (int i = 0; i < sk_X509_num(others); ++i) store.certificates.emplace_back(sk_X509_value(others, i));
   sk_X509_free(others);
   return store;
 }
 
-static bool read_bags(const Opened& opened, const STACK_OF(PKCS7) * parts, Found& found) {
+static bool read_bags(const Pkcs12File& opened, const STACK_OF(PKCS7) * parts, BagContents& found) {
   found = {};
   for (int i = 0; i < sk_PKCS7_num(parts); ++i) {
     PKCS7* part = sk_PKCS7_value(parts, i);
     STACK_OF(PKCS12_SAFEBAG)* bags =
         PKCS7_type_is_encrypted(part) ? PKCS12_unpack_p7encdata(part, opened.text(), -1) : PKCS12_unpack_p7data(part);
     if (bags == nullptr) return false;
-    look_into(bags, found);
+    collect_bags(bags, found);
     sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
   }
   return true;
 }
 
 TrustResult read_pkcs12_trust(ByteView bytes, std::string_view password) {
-  MOLDAU_TRY(const Opened opened, open(bytes, password));
+  MOLDAU_TRY(const Pkcs12File opened, open(bytes, password));
   STACK_OF(PKCS7)* parts = PKCS12_unpack_authsafes(opened.file.get());
   if (parts == nullptr) return fail(unreadable());
-  Found found;
-  const bool is_readable = read_with_old_ciphers_too([&] { return read_bags(opened, parts, found); });
+  BagContents found;
+  const bool is_readable = read_with_legacy_fallback([&] { return read_bags(opened, parts, found); });
   sk_PKCS7_pop_free(parts, PKCS7_free);
   if (!is_readable) return fail(unreadable());
   // Other tools do not mark certificates. In a store without a key, they can only be meant as trust anchors.

@@ -11,17 +11,17 @@ namespace moldau::tls {
 
 class Settings {
  public:
-  using Given = std::map<std::string, std::string, std::less<>>;
+  using Map = std::map<std::string, std::string, std::less<>>;
 
   Settings() = default;
   // Copies the ssl.* keys from `configs`. A key that starts with `prefix` (listener.name.NAME.) overrides the
   // unprefixed key.
-  explicit Settings(const Given& given, std::string_view prefix = {});
+  explicit Settings(const Map& configs, std::string_view prefix = {});
 
   // Null if the key is not set, or empty.
   [[nodiscard]] const std::string* find(std::string_view key) const;
   // Whether the key was explicitly set to an empty value, to disable its default.
-  [[nodiscard]] bool is_emptied(std::string_view key) const;
+  [[nodiscard]] bool is_explicitly_empty(std::string_view key) const;
   // Splits a comma-separated value.
   [[nodiscard]] std::vector<std::string> list(std::string_view key) const;
   // The key as configured, including any prefix; for error messages.

@@ -27,8 +27,8 @@ Kind kind_of(const Result& result) {
   return result ? Kind::malformed : result.error().kind;
 }
 
-const TestCertificate root = make_certificate({.name = {{"CN", "root"}}, .is_authority = true});
-const TestCertificate middle = make_certificate({.name = {{"CN", "middle"}}, .is_authority = true}, &root);
+const TestCertificate root = make_certificate({.name = {{"CN", "root"}}, .is_ca = true});
+const TestCertificate middle = make_certificate({.name = {{"CN", "middle"}}, .is_ca = true}, &root);
 const TestCertificate leaf = make_certificate({.name = {{"CN", "leaf"}}}, &middle);
 
 TEST(Store, reads_pem_in_any_order_and_with_the_key_encrypted) {

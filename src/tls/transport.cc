@@ -19,24 +19,24 @@ void Transport::attach(SSL& ssl) {
   SSL_set_bio(&ssl, bio, bio);
 }
 
-MutableByteView Transport::space() {
+MutableByteView Transport::input_buffer() {
   MOLDAU_ASSERT(begin_ == end_);
   begin_ = end_ = 0;
-  wanted_ = std::clamp(wanted_, input_min_bytes, input_max_bytes);
-  if (capacity_ != wanted_) {
-    input_ = std::make_unique_for_overwrite<std::byte[]>(wanted_);
-    capacity_ = wanted_;
+  target_capacity_ = std::clamp(target_capacity_, input_min_bytes, input_max_bytes);
+  if (capacity_ != target_capacity_) {
+    input_ = std::make_unique_for_overwrite<std::byte[]>(target_capacity_);
+    capacity_ = target_capacity_;
   }
   return {input_.get(), capacity_};
 }
 
-void Transport::filled(size_t size_bytes) {
+void Transport::commit_input(size_t size_bytes) {
   MOLDAU_ASSERT(size_bytes <= capacity_);
   end_ = size_bytes;
   if (size_bytes == capacity_)
-    wanted_ = capacity_ * 4;
+    target_capacity_ = capacity_ * 4;
   else if (size_bytes < capacity_ / 4)
-    wanted_ = capacity_ / 2;
+    target_capacity_ = capacity_ / 2;
 }
 
 int Transport::read(BIO* bio, char* into, size_t size, size_t* done) {
@@ -67,14 +67,14 @@ long Transport::control(BIO* /*bio*/, int command, long /*number*/, void* /*poin
 }
 
 BIO_METHOD* Transport::method() {
-  static BIO_METHOD* const made = [] {
+  static BIO_METHOD* const instance = [] {
     BIO_METHOD* const fresh = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "moldau");
     BIO_meth_set_read_ex(fresh, read);
     BIO_meth_set_write_ex(fresh, write);
     BIO_meth_set_ctrl(fresh, control);
     return fresh;
   }();
-  return made;
+  return instance;
 }
 
 }  // namespace moldau::tls

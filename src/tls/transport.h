@@ -21,9 +21,9 @@ class Transport {
 
   // Returns the buffer for the next network read. All earlier input must have been consumed. The buffer grows and
   // shrinks with the read size, so an idle connection uses little memory.
-  [[nodiscard]] MutableByteView space();
-  void filled(size_t size_bytes);
-  [[nodiscard]] ByteView arrived() const { return {input_.get() + begin_, end_ - begin_}; }
+  [[nodiscard]] MutableByteView input_buffer();
+  void commit_input(size_t size_bytes);
+  [[nodiscard]] ByteView pending_input() const { return {input_.get() + begin_, end_ - begin_}; }
 
   // Removes and returns the output that is waiting to be sent.
   [[nodiscard]] Bytes take_output() { return std::exchange(output_, {}); }
@@ -37,7 +37,7 @@ class Transport {
 
   std::unique_ptr<std::byte[]> input_;
   size_t capacity_ = 0;
-  size_t wanted_ = 0;
+  size_t target_capacity_ = 0;
   size_t begin_ = 0;
   size_t end_ = 0;
   Bytes output_;

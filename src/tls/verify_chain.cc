@@ -27,12 +27,12 @@ bool is_valid_now(const X509& certificate) {
 
 // Null if there is none.
 std::shared_ptr<X509> find_trusted_issuer(X509_STORE_CTX& context, const X509& certificate) {
-  STACK_OF(X509)* const named = X509_STORE_CTX_get1_certs(&context, X509_get_issuer_name(&certificate));
+  STACK_OF(X509)* const candidates = X509_STORE_CTX_get1_certs(&context, X509_get_issuer_name(&certificate));
   std::shared_ptr<X509> found;
-  for (int i = 0; i < sk_X509_num(named) && found == nullptr; ++i)
-    if (X509* each = sk_X509_value(named, i); is_valid_now(*each) && has_signed(*each, certificate))
-      found = share_certificate(each);
-  sk_X509_pop_free(named, X509_free);
+  for (int i = 0; i < sk_X509_num(candidates) && found == nullptr; ++i)
+    if (X509* candidate = sk_X509_value(candidates, i); is_valid_now(*candidate) && has_signed(*candidate, certificate))
+      found = share_certificate(candidate);
+  sk_X509_pop_free(candidates, X509_free);
   return found;
 }
 
@@ -43,8 +43,9 @@ CertificatePath find_certificate_path(X509_STORE_CTX& context) {
   std::vector<X509*> pending{leaf};
   const STACK_OF(X509)* const presented = X509_STORE_CTX_get0_untrusted(&context);
   for (int i = 0; i < std::min(sk_X509_num(presented), max_searched_certificates); ++i)
-    if (X509* each = sk_X509_value(presented, i); each != leaf && X509_check_ca(each) == 1 && is_valid_now(*each))
-      pending.push_back(each);
+    if (X509* candidate = sk_X509_value(presented, i);
+        candidate != leaf && X509_check_ca(candidate) == 1 && is_valid_now(*candidate))
+      pending.push_back(candidate);
   std::vector<CertificatePath> paths;
   std::erase_if(pending, [&](X509* certificate) {
     std::shared_ptr<X509> issuer = find_trusted_issuer(context, *certificate);
@@ -53,11 +54,11 @@ CertificatePath find_certificate_path(X509_STORE_CTX& context) {
     return true;
   });
   for (size_t i = 0; i < paths.size(); ++i) {
-    const CertificatePath above = paths[i];
-    if (above.front().get() == leaf) return above;
+    const CertificatePath issuer_path = paths[i];
+    if (issuer_path.front().get() == leaf) return issuer_path;
     std::erase_if(pending, [&](X509* certificate) {
-      if (!has_signed(*above.front(), *certificate)) return false;
-      CertificatePath& path = paths.emplace_back(above);
+      if (!has_signed(*issuer_path.front(), *certificate)) return false;
+      CertificatePath& path = paths.emplace_back(issuer_path);
       path.insert(path.begin(), share_certificate(certificate));
       return true;
     });

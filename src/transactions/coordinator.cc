@@ -16,10 +16,10 @@ constexpr int64_t retry_interval_ms = 500;  // after a failed append
 // Records and markers use several times the memory of their transactions, so timers produce them in small batches.
 constexpr size_t tombstone_batch_bytes = 64 << 10;
 constexpr size_t max_aborting_partitions = 1000;
-constexpr int64_t abort_pause_ms = 100;
+constexpr int64_t abort_backoff_ms = 100;
 
 // Maps an append error to the error returned to clients.
-ErrorCode storing_failed(ErrorCode error) {
+ErrorCode map_append_error(ErrorCode error) {
   switch (error) {
     case ErrorCode::not_leader_or_follower:
     case ErrorCode::kafka_storage_error:
@@ -32,10 +32,10 @@ ErrorCode storing_failed(ErrorCode error) {
   }
 }
 
-Response refusal_of(const Request& request, ErrorCode error) {
-  if (std::holds_alternative<Describe>(request)) return Described{.error = error};
-  if (std::holds_alternative<List>(request)) return Listed{.error = error};
-  return Answer{.error = error};
+Response error_response(const Request& request, ErrorCode error) {
+  if (std::holds_alternative<Describe>(request)) return DescribeResult{.error = error};
+  if (std::holds_alternative<List>(request)) return ListResult{.error = error};
+  return TransactionResult{.error = error};
 }
 
 // The producer id and epoch that the client uses after this transition.
@@ -46,18 +46,18 @@ Producer next_producer(const Transaction& transaction) {
 
 }  // namespace
 
-struct Coordinator::Turn {
+struct Coordinator::StepContext {
   const Call& call;
   int64_t now_ms;
   Output output{};
 
-  void reply(Response response) {
+  void respond(Response response) {
     MOLDAU_ASSERT(call.token != 0);
     output.replies.push_back({call.token, std::move(response)});
   }
-  void refuse(ErrorCode error) { reply(Answer{.error = error}); }
-  void answer(const std::vector<ReplyToken>& tokens, const Answer& answer) {
-    for (const ReplyToken token : tokens) output.replies.push_back({token, answer});
+  void reject(ErrorCode error) { respond(TransactionResult{.error = error}); }
+  void respond_to(const std::vector<ReplyToken>& tokens, const TransactionResult& outcome) {
+    for (const ReplyToken token : tokens) output.replies.push_back({token, outcome});
   }
 };
 
@@ -86,11 +86,11 @@ bool Coordinator::replay(ByteView key, std::optional<ByteView> value, int64_t) {
   if (!*parsed) return true;
   auto& [id, transaction] = **parsed;
   if (loading_ != 0) {
-    entries_[id].writing = Writing{.id = loading_, .next = std::move(transaction)};
+    entries_[id].pending = PendingTransition{.id = loading_, .next = std::move(transaction)};
     std::vector<std::string>& ids = in_flight_[loading_];
     if (std::ranges::find(ids, id) == ids.end()) ids.push_back(id);
   } else if (transaction) {
-    entries_[id].now = std::move(*transaction);
+    entries_[id].current = std::move(*transaction);
   } else {
     entries_.erase(id);
   }
@@ -101,307 +101,310 @@ AppendId Coordinator::begin_uncommitted() { return loading_ = ++last_append_; }
 
 Output Coordinator::finish_loading(int64_t now_ms) {
   status_ = Status::running;
-  Turn turn{no_call, now_ms};
+  StepContext context{no_call, now_ms};
   for (auto& [id, entry] : entries_)
-    if (!entry.writing) go_on(turn, id, entry);
+    if (!entry.pending) advance(context, id, entry);
   expire_at_ms_ = now_ms + config_.expiration_interval_ms;
-  return std::move(turn.output);
+  return std::move(context.output);
 }
 
 Output Coordinator::unload() {
   status_ = Status::unloaded;
-  Turn turn{no_call, 0};
+  StepContext context{no_call, 0};
   for (auto& [id, entry] : entries_) {
-    if (entry.writing) turn.answer(entry.writing->tokens, {.error = ErrorCode::not_coordinator});
-    refuse_waiting(turn, entry, ErrorCode::not_coordinator);
+    if (entry.pending) context.respond_to(entry.pending->tokens, {.error = ErrorCode::not_coordinator});
+    reject_deferred(context, entry, ErrorCode::not_coordinator);
   }
   entries_.clear();
   in_flight_.clear();
   to_complete_.clear();
-  waits_.clear();
+  deferred_deadlines_.clear();
   abort_at_ms_ = expire_at_ms_ = retry_at_ms_ = std::nullopt;
-  return std::move(turn.output);
+  return std::move(context.output);
 }
 
 // --- requests ---
 
 Output Coordinator::step(const Call& call, const Request& request, int64_t now_ms) {
-  Turn turn{call, now_ms};
+  StepContext context{call, now_ms};
   if (status_ == Status::running)
-    std::visit([&](const auto& one) { serve(turn, one); }, request);
+    std::visit([&](const auto& typed) { handle(context, typed); }, request);
   else
-    turn.reply(refusal_of(
+    context.respond(error_response(
         request, status_ == Status::loading ? ErrorCode::coordinator_load_in_progress : ErrorCode::not_coordinator));
-  return std::move(turn.output);
+  return std::move(context.output);
 }
 
-void Coordinator::serve(Turn& turn, const InitProducer& request) {
+void Coordinator::handle(StepContext& context, const InitProducer& request) {
   Entry* entry = find(request.transactional_id);
-  if (entry != nullptr && entry->is_busy()) return turn.refuse(ErrorCode::concurrent_transactions);
-  if (entry != nullptr && entry->now.state == TransactionState::ongoing) {
+  if (entry != nullptr && entry->is_busy()) return context.reject(ErrorCode::concurrent_transactions);
+  if (entry != nullptr && entry->current.state == TransactionState::ongoing) {
     // Abort the ongoing transaction; the client retries until that completes. A fenced producer must not be able to
     // abort its successor's transaction.
-    if (request.asked.expected && *request.asked.expected != entry->now.producer)
-      return turn.refuse(ErrorCode::producer_fenced);
-    return write(turn, request.transactional_id, *entry, abort_and_fence(entry->now, version(), turn.now_ms),
+    if (request.params.expected && *request.params.expected != entry->current.producer)
+      return context.reject(ErrorCode::producer_fenced);
+    return write(context, request.transactional_id, *entry, abort_and_fence(entry->current, version(), context.now_ms),
                  ErrorCode::concurrent_transactions);
   }
-  const ProducerId fresh = turn.call.fresh_id;
-  if (fresh == no_producer_id && (entry == nullptr || entry->now.is_epoch_exhausted()))
-    return turn.reply(Answer{.needs_producer_id = true});
-  const Transaction before = entry == nullptr ? Transaction{.producer = {.id = fresh}} : entry->now;
-  Step next = init_producer(before, request.asked, fresh, turn.now_ms);
-  if (!next) return turn.refuse(next.error());
+  const ProducerId new_id = context.call.new_producer_id;
+  if (new_id == no_producer_id && (entry == nullptr || entry->current.is_epoch_exhausted()))
+    return context.respond(TransactionResult{.needs_producer_id = true});
+  const Transaction before = entry == nullptr ? Transaction{.producer = {.id = new_id}} : entry->current;
+  Transition next = init_producer(before, request.params, new_id, context.now_ms);
+  if (!next) return context.reject(next.error());
   if (entry == nullptr) {
     entry = &entries_[request.transactional_id];
-    entry->now = before;
+    entry->current = before;
   }
-  write(turn, request.transactional_id, *entry, std::move(*next));
+  write(context, request.transactional_id, *entry, std::move(*next));
 }
 
-void Coordinator::serve(Turn& turn, const AddPartitions& request) {
+void Coordinator::handle(StepContext& context, const AddPartitions& request) {
   Entry* entry = find(request.transactional_id);
-  if (entry == nullptr) return turn.refuse(ErrorCode::invalid_producer_id_mapping);
-  const int64_t deadline_ms = turn.now_ms + config_.longest_wait_ms;
-  entry->waiting.push_back({.token = turn.call.token, .deadline_ms = deadline_ms, .request = request});
+  if (entry == nullptr) return context.reject(ErrorCode::invalid_producer_id_mapping);
+  const int64_t deadline_ms = context.now_ms + config_.max_add_partitions_wait_ms;
+  entry->deferred.push_back({.token = context.call.token, .deadline_ms = deadline_ms, .request = request});
   if (entry->is_busy())
-    waits_.emplace_back(deadline_ms, request.transactional_id);
+    deferred_deadlines_.emplace_back(deadline_ms, request.transactional_id);
   else
-    serve_waiting(turn, request.transactional_id, *entry);
+    handle_deferred(context, request.transactional_id, *entry);
 }
 
 // Adds the partitions of all deferred requests with a single record.
-void Coordinator::serve_waiting(Turn& turn, const std::string& transactional_id, Entry& entry) {
+void Coordinator::handle_deferred(StepContext& context, const std::string& transactional_id, Entry& entry) {
   std::vector<ReplyToken> tokens;
   Partitions added;
-  int8_t version = entry.now.version;
-  for (const Waiting& waiting : std::exchange(entry.waiting, {})) {
-    const AddPartitions& request = waiting.request;
-    const ErrorCode error = check_producer(entry.now, request.producer);
-    const bool has_them =
-        entry.now.state == TransactionState::ongoing && std::ranges::includes(entry.now.partitions, request.partitions);
-    if (error != ErrorCode::none || has_them) {
-      turn.answer({waiting.token}, {.error = error});
+  int8_t version = entry.current.version;
+  for (const DeferredAdd& deferred : std::exchange(entry.deferred, {})) {
+    const AddPartitions& request = deferred.request;
+    const ErrorCode error = check_producer(entry.current, request.producer);
+    const bool is_already_added = entry.current.state == TransactionState::ongoing &&
+                                  std::ranges::includes(entry.current.partitions, request.partitions);
+    if (error != ErrorCode::none || is_already_added) {
+      context.respond_to({deferred.token}, {.error = error});
       continue;
     }
-    tokens.push_back(waiting.token);
+    tokens.push_back(deferred.token);
     added.insert(request.partitions.begin(), request.partitions.end());
     version = request.version;
   }
   if (tokens.empty()) return;
-  write(turn, transactional_id, entry, *add_partitions(entry.now, added, version, turn.now_ms));
-  entry.writing->tokens = std::move(tokens);
+  write(context, transactional_id, entry, *add_partitions(entry.current, added, version, context.now_ms));
+  entry.pending->tokens = std::move(tokens);
 }
 
-void Coordinator::refuse_waiting(Turn& turn, Entry& entry, ErrorCode error, int64_t until_ms) {
-  std::erase_if(entry.waiting, [&](const Waiting& waiting) {
-    if (waiting.deadline_ms > until_ms) return false;
-    turn.answer({waiting.token}, {.error = error});
+void Coordinator::reject_deferred(StepContext& context, Entry& entry, ErrorCode error, int64_t until_ms) {
+  std::erase_if(entry.deferred, [&](const DeferredAdd& deferred) {
+    if (deferred.deadline_ms > until_ms) return false;
+    context.respond_to({deferred.token}, {.error = error});
     return true;
   });
 }
 
-void Coordinator::serve(Turn& turn, const VerifyPartitions& request) {
+void Coordinator::handle(StepContext& context, const VerifyPartitions& request) {
   const Entry* entry = find(request.transactional_id);
-  if (entry == nullptr) return turn.refuse(ErrorCode::invalid_producer_id_mapping);
-  if (const ErrorCode error = check_producer(entry->now, request.producer); error != ErrorCode::none)
-    return turn.refuse(error);
-  if (entry->now.is_prepared()) return turn.refuse(ErrorCode::concurrent_transactions);
-  Answer answer;
-  std::ranges::set_difference(request.partitions, entry->now.partitions,
-                              std::inserter(answer.missing, answer.missing.end()));
-  turn.reply(std::move(answer));
+  if (entry == nullptr) return context.reject(ErrorCode::invalid_producer_id_mapping);
+  if (const ErrorCode error = check_producer(entry->current, request.producer); error != ErrorCode::none)
+    return context.reject(error);
+  if (entry->current.is_prepared()) return context.reject(ErrorCode::concurrent_transactions);
+  TransactionResult outcome;
+  std::ranges::set_difference(request.partitions, entry->current.partitions,
+                              std::inserter(outcome.missing, outcome.missing.end()));
+  context.respond(std::move(outcome));
 }
 
-void Coordinator::serve(Turn& turn, const EndTransaction& request) {
+void Coordinator::handle(StepContext& context, const EndTransaction& request) {
   Entry* entry = find(request.transactional_id);
-  if (entry == nullptr) return turn.refuse(ErrorCode::invalid_producer_id_mapping);
-  if (entry->is_busy()) return turn.refuse(ErrorCode::concurrent_transactions);
-  const bool may_need_id = request.asked.version >= version_with_epoch_bump && entry->now.is_epoch_exhausted();
-  if (may_need_id && turn.call.fresh_id == no_producer_id) return turn.reply(Answer{.needs_producer_id = true});
-  auto next = end(entry->now, request.asked, turn.call.fresh_id, turn.now_ms);
-  if (!next) return turn.refuse(next.error());
-  if (!*next) return turn.reply(Answer{.producer = entry->now.producer});
-  write(turn, request.transactional_id, *entry, std::move(**next));
+  if (entry == nullptr) return context.reject(ErrorCode::invalid_producer_id_mapping);
+  if (entry->is_busy()) return context.reject(ErrorCode::concurrent_transactions);
+  const bool may_need_id = request.params.version >= version_with_epoch_bump && entry->current.is_epoch_exhausted();
+  if (may_need_id && context.call.new_producer_id == no_producer_id)
+    return context.respond(TransactionResult{.needs_producer_id = true});
+  auto next = end(entry->current, request.params, context.call.new_producer_id, context.now_ms);
+  if (!next) return context.reject(next.error());
+  if (!*next) return context.respond(TransactionResult{.producer = entry->current.producer});
+  write(context, request.transactional_id, *entry, std::move(**next));
 }
 
-void Coordinator::serve(Turn& turn, const Describe& request) {
+void Coordinator::handle(StepContext& context, const Describe& request) {
   const Entry* entry = find(request.transactional_id);
   if (entry == nullptr || !entry->is_committed())
-    return turn.reply(Described{.error = ErrorCode::transactional_id_not_found});
-  turn.reply(Described{.transaction = entry->now});
+    return context.respond(DescribeResult{.error = ErrorCode::transactional_id_not_found});
+  context.respond(DescribeResult{.transaction = entry->current});
 }
 
-void Coordinator::serve(Turn& turn, const List& request) {
-  Listed listed;
+void Coordinator::handle(StepContext& context, const List& request) {
+  ListResult page;
   auto next = request.after ? entries_.upper_bound(*request.after) : entries_.begin();
   for (size_t bytes = 0; next != entries_.end() && bytes < protocol::list_page_bytes; ++next) {
     const auto& [id, entry] = *next;
     if (!entry.is_committed()) continue;
-    listed.transactions.push_back({id, entry.now.producer.id, entry.now.state, entry.now.start_ms});
+    page.transactions.push_back({id, entry.current.producer.id, entry.current.state, entry.current.start_ms});
     bytes += sizeof(ListedTransaction) + id.size();
   }
-  turn.reply(std::move(listed));
+  context.respond(std::move(page));
 }
 
 // --- records ---
 
-void Coordinator::write(Turn& turn, const std::string& transactional_id, Entry& entry, Transaction next,
-                        ErrorCode answer) {
-  MOLDAU_ASSERT(!entry.writing);
+void Coordinator::write(StepContext& context, const std::string& transactional_id, Entry& entry, Transaction next,
+                        ErrorCode response_error) {
+  MOLDAU_ASSERT(!entry.pending);
   const AppendId id = ++last_append_;
-  turn.output.appends.push_back(
-      {.id = id, .records = {transaction_record(transactional_id, next, entry.now.producer.id, level_())}});
-  entry.writing = Writing{.id = id, .next = std::move(next), .tokens = {}, .answer = answer};
-  if (turn.call.token != 0) entry.writing->tokens.push_back(turn.call.token);
+  context.output.appends.push_back(
+      {.id = id, .records = {transaction_record(transactional_id, next, entry.current.producer.id, level_())}});
+  entry.pending = PendingTransition{.id = id, .next = std::move(next), .tokens = {}, .response_error = response_error};
+  if (context.call.token != 0) entry.pending->tokens.push_back(context.call.token);
   in_flight_[id].push_back(transactional_id);
 }
 
-void Coordinator::take_effect(Turn& turn, const std::string& transactional_id) {
+void Coordinator::complete_transition(StepContext& context, const std::string& transactional_id) {
   Entry& entry = *find(transactional_id);
-  Writing written = std::move(*std::exchange(entry.writing, std::nullopt));
+  PendingTransition written = std::move(*std::exchange(entry.pending, std::nullopt));
   if (!written.next) {
-    refuse_waiting(turn, entry, ErrorCode::invalid_producer_id_mapping);
+    reject_deferred(context, entry, ErrorCode::invalid_producer_id_mapping);
     entries_.erase(transactional_id);
     return;
   }
-  entry.now = std::move(*written.next);
-  turn.answer(written.tokens, {.error = written.answer, .producer = next_producer(entry.now)});
-  go_on(turn, transactional_id, entry);
-  if (!entry.is_busy()) serve_waiting(turn, transactional_id, entry);
+  entry.current = std::move(*written.next);
+  context.respond_to(written.tokens, {.error = written.response_error, .producer = next_producer(entry.current)});
+  advance(context, transactional_id, entry);
+  if (!entry.is_busy()) handle_deferred(context, transactional_id, entry);
 }
 
 // Starts the background work that the transaction's state requires. Markers are requested only here, after the prepare
 // record is committed, so that a new coordinator cannot reach a different outcome (KIP-98).
-void Coordinator::go_on(Turn& turn, const std::string& transactional_id, Entry& entry) {
-  const Transaction& now = entry.now;
-  if (now.state == TransactionState::ongoing && !abort_at_ms_) abort_at_ms_ = turn.now_ms + config_.abort_interval_ms;
-  if (!now.is_prepared()) return;
-  entry.unmarked = now.partitions;
-  if (entry.unmarked.empty() || MOLDAU_MUTANT("completed-before-markers")) {
-    write(turn, transactional_id, entry, complete(now, turn.now_ms));
-    if (entry.unmarked.empty()) return;
+void Coordinator::advance(StepContext& context, const std::string& transactional_id, Entry& entry) {
+  const Transaction& current = entry.current;
+  if (current.state == TransactionState::ongoing && !abort_at_ms_)
+    abort_at_ms_ = context.now_ms + config_.abort_interval_ms;
+  if (!current.is_prepared()) return;
+  entry.pending_markers = current.partitions;
+  if (entry.pending_markers.empty() || MOLDAU_MUTANT("completed-before-markers")) {
+    write(context, transactional_id, entry, complete(current, context.now_ms));
+    if (entry.pending_markers.empty()) return;
   }
-  turn.output.markers.push_back({.transactional_id = transactional_id,
-                                 .producer = now.producer,
-                                 .commits = now.state == TransactionState::prepare_commit,
-                                 .version = now.version,
-                                 .partitions = now.partitions});
+  context.output.markers.push_back({.transactional_id = transactional_id,
+                                    .producer = current.producer,
+                                    .is_commit = current.state == TransactionState::prepare_commit,
+                                    .version = current.version,
+                                    .partitions = current.partitions});
 }
 
 Output Coordinator::on_committed(AppendId id, int64_t now_ms) {
-  Turn turn{no_call, now_ms};
+  StepContext context{no_call, now_ms};
   if (id == loading_) loading_ = 0;
   const auto committed = in_flight_.extract(id);
   if (!committed.empty())
-    for (const std::string& transactional_id : committed.mapped()) take_effect(turn, transactional_id);
-  if (id == expiring_ && !committed.empty()) expire_idle(turn, committed.mapped().back());
-  return std::move(turn.output);
+    for (const std::string& transactional_id : committed.mapped()) complete_transition(context, transactional_id);
+  if (id == expiring_ && !committed.empty()) expire_idle(context, committed.mapped().back());
+  return std::move(context.output);
 }
 
 Output Coordinator::on_append_failed(AppendId first, ErrorCode error, int64_t now_ms) {
-  Turn turn{no_call, now_ms};
+  StepContext context{no_call, now_ms};
   for (auto at = in_flight_.lower_bound(first); at != in_flight_.end(); at = in_flight_.erase(at)) {
     for (const std::string& transactional_id : at->second) {
       Entry& entry = *find(transactional_id);
-      const Writing failed = std::move(*std::exchange(entry.writing, std::nullopt));
+      const PendingTransition failed = std::move(*std::exchange(entry.pending, std::nullopt));
       // Later appends failed only because the first did.
-      const ErrorCode told = at->first == first ? storing_failed(error) : ErrorCode::coordinator_not_available;
-      turn.answer(failed.tokens, {.error = told});
-      refuse_waiting(turn, entry, ErrorCode::coordinator_not_available);
+      const ErrorCode client_error =
+          at->first == first ? map_append_error(error) : ErrorCode::coordinator_not_available;
+      context.respond_to(failed.tokens, {.error = client_error});
+      reject_deferred(context, entry, ErrorCode::coordinator_not_available);
       if (!entry.is_committed()) {
         entries_.erase(transactional_id);
-      } else if (entry.now.is_prepared()) {
+      } else if (entry.current.is_prepared()) {
         to_complete_.insert(transactional_id);
         retry_at_ms_ = now_ms + retry_interval_ms;
       }
     }
   }
-  return std::move(turn.output);
+  return std::move(context.output);
 }
 
 // The record is in the log and may still be committed, so the transaction stays busy.
 Output Coordinator::on_commit_timed_out(AppendId id, int64_t) {
-  Turn turn{no_call, 0};
+  StepContext context{no_call, 0};
   if (const auto at = in_flight_.find(id); at != in_flight_.end())
     for (const std::string& transactional_id : at->second)
-      turn.answer(std::exchange(find(transactional_id)->writing->tokens, {}),
-                  {.error = ErrorCode::coordinator_not_available});
-  return std::move(turn.output);
+      context.respond_to(std::exchange(find(transactional_id)->pending->tokens, {}),
+                         {.error = ErrorCode::coordinator_not_available});
+  return std::move(context.output);
 }
 
 Output Coordinator::on_markers_written(const std::string& transactional_id, const Producer& producer,
                                        const Partitions& written, int64_t now_ms) {
-  Turn turn{no_call, now_ms};
+  StepContext context{no_call, now_ms};
   Entry* entry = find(transactional_id);
-  if (entry == nullptr || entry->writing || !entry->now.is_prepared() || entry->now.producer != producer)
-    return std::move(turn.output);
-  for (const TopicPartition& partition : written) entry->unmarked.erase(partition);
-  if (entry->unmarked.empty()) write(turn, transactional_id, *entry, complete(entry->now, now_ms));
-  return std::move(turn.output);
+  if (entry == nullptr || entry->pending || !entry->current.is_prepared() || entry->current.producer != producer)
+    return std::move(context.output);
+  for (const TopicPartition& partition : written) entry->pending_markers.erase(partition);
+  if (entry->pending_markers.empty()) write(context, transactional_id, *entry, complete(entry->current, now_ms));
+  return std::move(context.output);
 }
 
 // --- timers ---
 
 std::optional<int64_t> Coordinator::next_deadline() const {
   std::optional<int64_t> next;
-  if (!waits_.empty()) next = waits_.front().first;
+  if (!deferred_deadlines_.empty()) next = deferred_deadlines_.front().first;
   for (const auto& deadline : {abort_at_ms_, expire_at_ms_, retry_at_ms_})
     if (deadline && (!next || *deadline < *next)) next = deadline;
   return next;
 }
 
 Output Coordinator::tick(int64_t now_ms) {
-  Turn turn{no_call, now_ms};
-  if (abort_at_ms_ && *abort_at_ms_ <= now_ms) abort_late(turn);
+  StepContext context{no_call, now_ms};
+  if (abort_at_ms_ && *abort_at_ms_ <= now_ms) abort_timed_out(context);
   if (expire_at_ms_ && *expire_at_ms_ <= now_ms) {
     expire_at_ms_ = now_ms + config_.expiration_interval_ms;
-    if (!in_flight_.contains(expiring_)) expire_idle(turn, "");
+    if (!in_flight_.contains(expiring_)) expire_idle(context, "");
   }
-  for (; !waits_.empty() && waits_.front().first <= now_ms; waits_.pop_front())
-    if (Entry* entry = find(waits_.front().second))
-      refuse_waiting(turn, *entry, ErrorCode::concurrent_transactions, now_ms);
+  for (; !deferred_deadlines_.empty() && deferred_deadlines_.front().first <= now_ms; deferred_deadlines_.pop_front())
+    if (Entry* entry = find(deferred_deadlines_.front().second))
+      reject_deferred(context, *entry, ErrorCode::concurrent_transactions, now_ms);
   if (retry_at_ms_ && *retry_at_ms_ <= now_ms) {
     retry_at_ms_.reset();
     for (const std::string& transactional_id : std::exchange(to_complete_, {})) {
       Entry& entry = *find(transactional_id);
-      if (!entry.writing) write(turn, transactional_id, entry, complete(entry.now, now_ms));
+      if (!entry.pending) write(context, transactional_id, entry, complete(entry.current, now_ms));
     }
   }
-  return std::move(turn.output);
+  return std::move(context.output);
 }
 
-void Coordinator::abort_late(Turn& turn) {
+void Coordinator::abort_timed_out(StepContext& context) {
   abort_at_ms_.reset();
   size_t partitions = 0;
   for (auto& [id, entry] : entries_) {
-    if (entry.now.state != TransactionState::ongoing) continue;
-    abort_at_ms_ = turn.now_ms + config_.abort_interval_ms;
-    if (entry.writing || entry.now.start_ms + entry.now.timeout_ms >= turn.now_ms) continue;
+    if (entry.current.state != TransactionState::ongoing) continue;
+    abort_at_ms_ = context.now_ms + config_.abort_interval_ms;
+    if (entry.pending || entry.current.start_ms + entry.current.timeout_ms >= context.now_ms) continue;
     if (partitions >= max_aborting_partitions) {
-      abort_at_ms_ = turn.now_ms + abort_pause_ms;
+      abort_at_ms_ = context.now_ms + abort_backoff_ms;
       return;
     }
-    partitions += entry.now.partitions.size() + id.size() / 256;  // a partition takes about that many bytes
+    partitions += entry.current.partitions.size() + id.size() / 256;  // a partition takes about that many bytes
     log_info("aborting the transaction of transactional id '{}': exceeded transaction.timeout.ms of {} ms", id,
-             entry.now.timeout_ms);
-    write(turn, id, entry, abort_and_fence(entry.now, version(), turn.now_ms));
+             entry.current.timeout_ms);
+    write(context, id, entry, abort_and_fence(entry.current, version(), context.now_ms));
   }
 }
 
-void Coordinator::expire_idle(Turn& turn, const std::string& after) {
+void Coordinator::expire_idle(StepContext& context, const std::string& after) {
   Append* batch = nullptr;
   size_t bytes = 0;
   for (auto next = entries_.upper_bound(after); next != entries_.end() && bytes < tombstone_batch_bytes; ++next) {
     auto& [id, entry] = *next;
-    const bool is_idle = !entry.is_busy() && entry.now.state != TransactionState::ongoing &&
-                         entry.now.updated_ms <= turn.now_ms - config_.expiration_ms;
+    const bool is_idle = !entry.is_busy() && entry.current.state != TransactionState::ongoing &&
+                         entry.current.updated_ms <= context.now_ms - config_.expiration_ms;
     if (!is_idle) continue;
-    if (batch == nullptr) batch = &turn.output.appends.emplace_back(Append{.id = ++last_append_, .records = {}});
+    if (batch == nullptr) batch = &context.output.appends.emplace_back(Append{.id = ++last_append_, .records = {}});
     expiring_ = batch->id;
     bytes += sizeof(TransactionRecord) + id.size();
     batch->records.push_back(transaction_tombstone(id));
-    entry.writing = Writing{.id = batch->id, .next = std::nullopt};
+    entry.pending = PendingTransition{.id = batch->id, .next = std::nullopt};
     in_flight_[batch->id].push_back(id);
   }
 }
@@ -409,7 +412,7 @@ void Coordinator::expire_idle(Turn& turn, const std::string& after) {
 void Coordinator::for_each(
     const std::function<void(const std::string& transactional_id, const Transaction&)>& visit) const {
   for (const auto& [id, entry] : entries_)
-    if (entry.is_committed()) visit(id, entry.now);
+    if (entry.is_committed()) visit(id, entry.current);
 }
 
 }  // namespace moldau::transactions

@@ -32,19 +32,19 @@ struct TransactionsConfig {
   int64_t abort_interval_ms = 10'000;          // transaction.abort.timed.out.transaction.cleanup.interval.ms
   int64_t expiration_ms = 604'800'000;         // transactional.id.expiration.ms
   int64_t expiration_interval_ms = 3'600'000;  // transaction.remove.expired.transaction.cleanup.interval.ms
-  int64_t longest_wait_ms = 100;               // add.partitions.to.txn.retry.backoff.max.ms
+  int64_t max_add_partitions_wait_ms = 100;    // add.partitions.to.txn.retry.backoff.max.ms
 };
 
 struct Call {
   ReplyToken token = 0;
-  ProducerId fresh_id = no_producer_id;
+  ProducerId new_producer_id = no_producer_id;
 };
 
 // --- requests: already validated, for transactional ids of this partition ---
 
 struct InitProducer {
   std::string transactional_id;
-  ProducerRequest asked;
+  ProducerRequest params;
 };
 struct AddPartitions {
   std::string transactional_id;
@@ -60,7 +60,7 @@ struct VerifyPartitions {
 };
 struct EndTransaction {
   std::string transactional_id;
-  EndRequest asked;
+  EndRequest params;
 };
 struct Describe {
   std::string transactional_id;
@@ -73,13 +73,13 @@ using Request = std::variant<InitProducer, AddPartitions, VerifyPartitions, EndT
 
 // --- responses ---
 
-struct Answer {
+struct TransactionResult {
   ErrorCode error = ErrorCode::none;
   Producer producer;               // the id and epoch to use after InitProducer or EndTransaction
   bool needs_producer_id = false;  // nothing was done; resubmit with Call::new_producer_id
   Partitions missing;              // the partitions that failed VerifyPartitions
 };
-struct Described {
+struct DescribeResult {
   ErrorCode error = ErrorCode::none;
   Transaction transaction;
 };
@@ -89,11 +89,11 @@ struct ListedTransaction {
   TransactionState state;
   int64_t start_ms = 0;
 };
-struct Listed {
+struct ListResult {
   ErrorCode error = ErrorCode::none;
   std::vector<ListedTransaction> transactions;
 };
-using Response = std::variant<Answer, Described, Listed>;
+using Response = std::variant<TransactionResult, DescribeResult, ListResult>;
 
 // --- output ---
 
@@ -109,7 +109,7 @@ struct Append {
 struct Markers {
   std::string transactional_id;
   Producer producer;
-  bool commits = false;
+  bool is_commit = false;
   int8_t version = 0;
   Partitions partitions;
 };
@@ -154,45 +154,45 @@ class Coordinator {
  private:
   enum class Status : uint8_t { loading, running, unloaded };
   // A state transition whose record is not committed yet.
-  struct Writing {
+  struct PendingTransition {
     AppendId id = 0;
     std::optional<Transaction> next;  // null if the transactional id is expiring
     std::vector<ReplyToken> tokens;   // the waiting requests
-    ErrorCode answer = ErrorCode::none;
+    ErrorCode response_error = ErrorCode::none;
   };
-  struct Waiting {
+  struct DeferredAdd {
     ReplyToken token = 0;
     int64_t deadline_ms = 0;
     AddPartitions request;
   };
   struct Entry {
-    Transaction now;
-    std::optional<Writing> writing;
-    Partitions unmarked;           // partitions of a prepared transaction that still need a marker
-    std::vector<Waiting> waiting;  // deferred until the entry is no longer busy
+    Transaction current;
+    std::optional<PendingTransition> pending;
+    Partitions pending_markers;         // partitions of a prepared transaction that still need a marker
+    std::vector<DeferredAdd> deferred;  // deferred until the entry is no longer busy
     // False until the first record of a new transactional id is committed.
-    [[nodiscard]] bool is_committed() const { return now.producer.epoch != no_producer_epoch; }
-    [[nodiscard]] bool is_busy() const { return writing.has_value() || now.is_prepared(); }
+    [[nodiscard]] bool is_committed() const { return current.producer.epoch != no_producer_epoch; }
+    [[nodiscard]] bool is_busy() const { return pending.has_value() || current.is_prepared(); }
   };
-  struct Turn;
+  struct StepContext;
 
-  void serve(Turn& turn, const InitProducer& request);
-  void serve(Turn& turn, const AddPartitions& request);
-  void serve(Turn& turn, const VerifyPartitions& request);
-  void serve(Turn& turn, const EndTransaction& request);
-  void serve(Turn& turn, const Describe& request);
-  void serve(Turn& turn, const List& request);
+  void handle(StepContext& context, const InitProducer& request);
+  void handle(StepContext& context, const AddPartitions& request);
+  void handle(StepContext& context, const VerifyPartitions& request);
+  void handle(StepContext& context, const EndTransaction& request);
+  void handle(StepContext& context, const Describe& request);
+  void handle(StepContext& context, const List& request);
 
   Entry* find(const std::string& transactional_id);
-  void write(Turn& turn, const std::string& transactional_id, Entry& entry, Transaction next,
-             ErrorCode answer = ErrorCode::none);
-  void serve_waiting(Turn& turn, const std::string& transactional_id, Entry& entry);
-  void refuse_waiting(Turn& turn, Entry& entry, ErrorCode error, int64_t until_ms = INT64_MAX);
-  void take_effect(Turn& turn, const std::string& transactional_id);
-  void go_on(Turn& turn, const std::string& transactional_id, Entry& entry);
-  void abort_late(Turn& turn);
+  void write(StepContext& context, const std::string& transactional_id, Entry& entry, Transaction next,
+             ErrorCode response_error = ErrorCode::none);
+  void handle_deferred(StepContext& context, const std::string& transactional_id, Entry& entry);
+  void reject_deferred(StepContext& context, Entry& entry, ErrorCode error, int64_t until_ms = INT64_MAX);
+  void complete_transition(StepContext& context, const std::string& transactional_id);
+  void advance(StepContext& context, const std::string& transactional_id, Entry& entry);
+  void abort_timed_out(StepContext& context);
   // Appends one batch of tombstones for expired ids greater than `after`. Its commit triggers the next batch.
-  void expire_idle(Turn& turn, const std::string& after);
+  void expire_idle(StepContext& context, const std::string& after);
   [[nodiscard]] int8_t version() const;
 
   TransactionsConfig config_;
@@ -207,7 +207,7 @@ class Coordinator {
   std::optional<int64_t> abort_at_ms_;
   std::optional<int64_t> expire_at_ms_;
   std::optional<int64_t> retry_at_ms_;
-  std::deque<std::pair<int64_t, std::string>> waits_;  // deadlines of deferred requests, earliest first
+  std::deque<std::pair<int64_t, std::string>> deferred_deadlines_;  // deadlines of deferred requests, earliest first
 };
 
 }  // namespace moldau::transactions

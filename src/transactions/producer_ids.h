@@ -20,7 +20,7 @@ namespace moldau::transactions {
 class ProducerIds {
  public:
   // Returns the next id. Null if the block is used up and the next one has not arrived; the client must then retry.
-  [[nodiscard]] std::optional<ProducerId> take();
+  [[nodiscard]] std::optional<ProducerId> allocate();
   // Whether to send AllocateProducerIds now. After returning true, it returns false until on_block() or
   // on_block_timed_out().
   [[nodiscard]] bool should_request_block(int64_t now_ms);
@@ -33,7 +33,7 @@ class ProducerIds {
   struct Block {
     int64_t first = 0;
     int64_t size = 0;
-    int64_t given = 0;
+    int64_t used = 0;
   };
 
   Block current_{};

@@ -24,17 +24,17 @@ protocol::InitProducerIdRequest idempotent() {
 
 TEST(ProducerIds, are_allocated_in_order_across_blocks) {
   ProducerIds ids;
-  EXPECT_FALSE(ids.take());
+  EXPECT_FALSE(ids.allocate());
   EXPECT_TRUE(ids.should_request_block(0));
   EXPECT_FALSE(ids.should_request_block(0));  // one request at a time
   ids.on_block(block(1'000, 10), 0);
   for (int64_t i = 0; i < 9; ++i) {
-    EXPECT_EQ(ids.take()->value(), 1'000 + i);
+    EXPECT_EQ(ids.allocate()->value(), 1'000 + i);
     EXPECT_EQ(ids.should_request_block(0), i == 8);  // 90% are used
   }
   ids.on_block(block(5'000, 10), 0);  // another broker got the ids in between
-  EXPECT_EQ(ids.take()->value(), 1'009);
-  EXPECT_EQ(ids.take()->value(), 5'000);
+  EXPECT_EQ(ids.allocate()->value(), 1'009);
+  EXPECT_EQ(ids.allocate()->value(), 5'000);
 }
 
 TEST(ProducerIds, retry_later_after_an_error_but_immediately_after_a_timeout) {
@@ -51,22 +51,22 @@ TEST(ProducerIds, invalid_block_is_ignored) {
   ProducerIds ids;
   for (const auto& bad : {block(-1, 10), block(0, 0), block(0, -5), block(INT64_MAX - 4, 10)}) {
     ids.on_block(bad, 0);
-    EXPECT_FALSE(ids.take());
+    EXPECT_FALSE(ids.allocate());
   }
   ids.on_block(block(100, 1), 0);
-  EXPECT_EQ(ids.take()->value(), 100);
+  EXPECT_EQ(ids.allocate()->value(), 100);
   ids.on_block(block(100, 1), 0);  // already allocated
-  EXPECT_FALSE(ids.take());
+  EXPECT_FALSE(ids.allocate());
 }
 
 TEST(InitProducerId, responses_match_kafka) {
   ProducerIds ids;
   EXPECT_EQ(init_producer_id(idempotent(), ids).error_code, ErrorCode::coordinator_load_in_progress);
   ids.on_block(block(7, 10), 0);
-  const auto answer = init_producer_id(idempotent(), ids);
-  EXPECT_EQ(answer.error_code, ErrorCode::none);
-  EXPECT_EQ(answer.producer_id, 7);
-  EXPECT_EQ(answer.producer_epoch, 0);
+  const auto response = init_producer_id(idempotent(), ids);
+  EXPECT_EQ(response.error_code, ErrorCode::none);
+  EXPECT_EQ(response.producer_id, 7);
+  EXPECT_EQ(response.producer_epoch, 0);
   auto request = idempotent();
   request.transactional_id = "";
   EXPECT_EQ(init_producer_id(request, ids).error_code, ErrorCode::invalid_request);

@@ -9,31 +9,32 @@ namespace moldau::transactions {
 
 namespace {
 
-constexpr ProducerEpoch last_epoch_of_clients{std::numeric_limits<int16_t>::max() - 1};
+constexpr ProducerEpoch max_client_epoch{std::numeric_limits<int16_t>::max() - 1};
 
-bool has_completed(const Transaction& now) {
-  return now.state == TransactionState::complete_commit || now.state == TransactionState::complete_abort;
+bool has_completed(const Transaction& current) {
+  return current.state == TransactionState::complete_commit || current.state == TransactionState::complete_abort;
 }
 
 // Whether this is a retry of a completed request. The client missed the response, so it still uses the previous
 // producer id and epoch.
-bool is_repeated(const Transaction& now, const Producer& producer) {
+bool is_retry(const Transaction& current, const Producer& producer) {
   // Without per-transaction epoch bumps, the previous epoch belongs to a producer that is now fenced.
-  const bool raised_epoch = now.version >= version_with_epoch_bump || MOLDAU_MUTANT("epoch-of-old-client-given-away");
-  if (!has_completed(now) || !raised_epoch) return false;
-  if (producer.id == now.producer.id) return now.producer.epoch == producer.epoch + 1;
-  return producer.id == now.previous_id && producer.epoch == last_epoch_of_clients &&
-         now.producer.epoch == ProducerEpoch(0);
+  const bool bumped_epoch =
+      current.version >= version_with_epoch_bump || MOLDAU_MUTANT("epoch-of-old-client-given-away");
+  if (!has_completed(current) || !bumped_epoch) return false;
+  if (producer.id == current.producer.id) return current.producer.epoch == producer.epoch + 1;
+  return producer.id == current.previous_id && producer.epoch == max_client_epoch &&
+         current.producer.epoch == ProducerEpoch(0);
 }
 
 // Bumps the epoch. If it is exhausted, the producer switches to `new_id` when the transaction completes.
-void raise_epoch(Transaction& next, ProducerId fresh) {
+void bump_epoch(Transaction& next, ProducerId new_id) {
   next.last_epoch = next.producer.epoch;
   if (next.is_epoch_exhausted()) {
-    MOLDAU_ASSERT(fresh != no_producer_id);
-    next.next_id = fresh;
+    MOLDAU_ASSERT(new_id != no_producer_id);
+    next.next_id = new_id;
   }
-  if (next.producer.epoch <= last_epoch_of_clients) ++next.producer.epoch;
+  if (next.producer.epoch <= max_client_epoch) ++next.producer.epoch;
 }
 
 }  // namespace
@@ -56,29 +57,32 @@ std::string_view name_of(TransactionState state) {
   MOLDAU_UNREACHABLE("unknown transaction state");
 }
 
-bool Transaction::is_epoch_exhausted() const { return producer.epoch >= last_epoch_of_clients; }
+bool Transaction::is_epoch_exhausted() const { return producer.epoch >= max_client_epoch; }
 
-Step init_producer(const Transaction& now, const ProducerRequest& asked, ProducerId fresh, int64_t now_ms) {
-  MOLDAU_ASSERT(now.state != TransactionState::ongoing && !now.is_prepared());
-  Transaction next{
-      .producer = now.producer, .previous_id = now.producer.id, .timeout_ms = asked.timeout_ms, .updated_ms = now_ms};
-  const bool is_new = now.producer.epoch == no_producer_epoch;
-  if (asked.expected && !is_new && *asked.expected != now.producer) {
+Transition init_producer(const Transaction& current, const ProducerRequest& request, ProducerId new_id,
+                         int64_t now_ms) {
+  MOLDAU_ASSERT(current.state != TransactionState::ongoing && !current.is_prepared());
+  Transaction next{.producer = current.producer,
+                   .previous_id = current.producer.id,
+                   .timeout_ms = request.timeout_ms,
+                   .updated_ms = now_ms};
+  const bool is_new = current.producer.epoch == no_producer_epoch;
+  if (request.expected && !is_new && *request.expected != current.producer) {
     // KIP-360: allow only a retry whose response was lost. Another producer initializing in between would have cleared
     // last_epoch.
-    const Producer& expected = *asked.expected;
-    const bool is_same_id =
-        expected.id == now.producer.id || (expected.id == now.previous_id && expected.epoch >= last_epoch_of_clients);
-    if (!is_same_id || expected.epoch != now.last_epoch || now.last_epoch == no_producer_epoch)
+    const Producer& expected = *request.expected;
+    const bool is_same_id = expected.id == current.producer.id ||
+                            (expected.id == current.previous_id && expected.epoch >= max_client_epoch);
+    if (!is_same_id || expected.epoch != current.last_epoch || current.last_epoch == no_producer_epoch)
       return fail(ErrorCode::producer_fenced);
-    next.previous_id = now.previous_id;
-    next.last_epoch = now.last_epoch;
+    next.previous_id = current.previous_id;
+    next.last_epoch = current.last_epoch;
     return next;
   }
-  if (asked.expected) next.last_epoch = now.producer.epoch;
-  if (now.is_epoch_exhausted()) {
-    MOLDAU_ASSERT(fresh != no_producer_id);
-    next.producer = {fresh, ProducerEpoch(0)};
+  if (request.expected) next.last_epoch = current.producer.epoch;
+  if (current.is_epoch_exhausted()) {
+    MOLDAU_ASSERT(new_id != no_producer_id);
+    next.producer = {new_id, ProducerEpoch(0)};
   } else if (!MOLDAU_MUTANT("zombie-not-fenced")) {
     ++next.producer.epoch;
   } else if (is_new) {
@@ -87,17 +91,17 @@ Step init_producer(const Transaction& now, const ProducerRequest& asked, Produce
   return next;
 }
 
-ErrorCode check_producer(const Transaction& now, const Producer& producer) {
-  if (producer.id != now.producer.id) return ErrorCode::invalid_producer_id_mapping;
+ErrorCode check_producer(const Transaction& current, const Producer& producer) {
+  if (producer.id != current.producer.id) return ErrorCode::invalid_producer_id_mapping;
   // The highest epoch is used only for fencing and is never given to a client.
-  const bool is_current = producer.epoch == now.producer.epoch && producer.epoch <= last_epoch_of_clients;
+  const bool is_current = producer.epoch == current.producer.epoch && producer.epoch <= max_client_epoch;
   return is_current ? ErrorCode::none : ErrorCode::producer_fenced;
 }
 
-Step add_partitions(const Transaction& now, const Partitions& added, int8_t version, int64_t now_ms) {
-  MOLDAU_ASSERT(!now.is_prepared());
-  Transaction next = now;
-  if (now.state != TransactionState::ongoing) next.start_ms = now_ms;
+Transition add_partitions(const Transaction& current, const Partitions& added, int8_t version, int64_t now_ms) {
+  MOLDAU_ASSERT(!current.is_prepared());
+  Transaction next = current;
+  if (current.state != TransactionState::ongoing) next.start_ms = now_ms;
   next.state = TransactionState::ongoing;
   next.partitions.insert(added.begin(), added.end());
   next.version = version;
@@ -105,42 +109,42 @@ Step add_partitions(const Transaction& now, const Partitions& added, int8_t vers
   return next;
 }
 
-result<std::optional<Transaction>, ErrorCode> end(const Transaction& now, const EndRequest& asked, ProducerId fresh,
-                                                  int64_t now_ms) {
-  MOLDAU_ASSERT(!now.is_prepared());
-  const bool raises_epoch = asked.version >= version_with_epoch_bump;
-  const bool repeated = raises_epoch && is_repeated(now, asked.producer);
-  const ErrorCode error = repeated ? ErrorCode::none : check_producer(now, asked.producer);
+result<std::optional<Transaction>, ErrorCode> end(const Transaction& current, const EndRequest& request,
+                                                  ProducerId new_id, int64_t now_ms) {
+  MOLDAU_ASSERT(!current.is_prepared());
+  const bool bumps_epoch = request.version >= version_with_epoch_bump;
+  const bool is_retried = bumps_epoch && is_retry(current, request.producer);
+  const ErrorCode error = is_retried ? ErrorCode::none : check_producer(current, request.producer);
   const bool ignores_epoch = MOLDAU_MUTANT("late-end-taken") && error == ErrorCode::producer_fenced;
   if (error != ErrorCode::none && !ignores_epoch) return fail(error);
 
-  if (now.state != TransactionState::ongoing) {
-    const auto wanted = asked.commits ? TransactionState::complete_commit : TransactionState::complete_abort;
+  if (current.state != TransactionState::ongoing) {
+    const auto target_state = request.is_commit ? TransactionState::complete_commit : TransactionState::complete_abort;
     // Without per-transaction epochs, this looks like a retry of the previous EndTxn. An epoch above the client maximum
     // results from fencing, and the producer needs a new id.
-    const bool is_usable = now.producer.epoch <= last_epoch_of_clients;
-    if (now.state == wanted && (repeated ? is_usable : !raises_epoch)) return std::optional<Transaction>();
+    const bool is_usable = current.producer.epoch <= max_client_epoch;
+    if (current.state == target_state && (is_retried ? is_usable : !bumps_epoch)) return std::optional<Transaction>();
     // With implicit partition adds, the client cannot know whether a transaction has started, so it may abort an empty
     // transaction (KIP-890).
-    const bool may_end_nothing = raises_epoch && !asked.commits && (!repeated || now.state == wanted);
-    if (!may_end_nothing) return fail(ErrorCode::invalid_txn_state);
+    const bool may_abort_empty = bumps_epoch && !request.is_commit && (!is_retried || current.state == target_state);
+    if (!may_abort_empty) return fail(ErrorCode::invalid_txn_state);
   }
-  Transaction next = now;
-  next.state = asked.commits ? TransactionState::prepare_commit : TransactionState::prepare_abort;
-  next.version = asked.version;
+  Transaction next = current;
+  next.state = request.is_commit ? TransactionState::prepare_commit : TransactionState::prepare_abort;
+  next.version = request.version;
   next.updated_ms = now_ms;
-  if (now.state != TransactionState::ongoing) next.start_ms = now_ms;
-  if (raises_epoch) raise_epoch(next, fresh);
+  if (current.state != TransactionState::ongoing) next.start_ms = now_ms;
+  if (bumps_epoch) bump_epoch(next, new_id);
   return next;
 }
 
-Transaction abort_and_fence(const Transaction& now, int8_t version, int64_t now_ms) {
-  MOLDAU_ASSERT(now.state == TransactionState::ongoing);
-  Transaction next = now;
+Transaction abort_and_fence(const Transaction& current, int8_t version, int64_t now_ms) {
+  MOLDAU_ASSERT(current.state == TransactionState::ongoing);
+  Transaction next = current;
   // Apache Kafka may have given a client the highest epoch, which cannot be bumped. Leaders accept a marker with an
   // unchanged epoch only below transaction version 2, so downgrade it. The next producer gets a new id.
-  const bool is_last = now.producer.epoch > last_epoch_of_clients;
-  if (is_last)
+  const bool is_max_epoch = current.producer.epoch > max_client_epoch;
+  if (is_max_epoch)
     version = 0;
   else
     ++next.producer.epoch;
@@ -151,16 +155,16 @@ Transaction abort_and_fence(const Transaction& now, int8_t version, int64_t now_
   return next;
 }
 
-Transaction complete(const Transaction& now, int64_t now_ms) {
-  MOLDAU_ASSERT(now.is_prepared());
-  Transaction next = now;
-  next.state = now.state == TransactionState::prepare_commit ? TransactionState::complete_commit
-                                                             : TransactionState::complete_abort;
+Transaction complete(const Transaction& current, int64_t now_ms) {
+  MOLDAU_ASSERT(current.is_prepared());
+  Transaction next = current;
+  next.state = current.state == TransactionState::prepare_commit ? TransactionState::complete_commit
+                                                                 : TransactionState::complete_abort;
   next.partitions.clear();
   next.updated_ms = now_ms;
-  if (now.next_id == no_producer_id) return next;
-  next.previous_id = now.producer.id;
-  next.producer = {now.next_id, ProducerEpoch(0)};
+  if (current.next_id == no_producer_id) return next;
+  next.previous_id = current.producer.id;
+  next.producer = {current.next_id, ProducerEpoch(0)};
   next.next_id = no_producer_id;
   return next;
 }

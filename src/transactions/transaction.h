@@ -69,7 +69,7 @@ struct Transaction {
   friend bool operator==(const Transaction&, const Transaction&) = default;
 };
 
-using Step = result<Transaction, ErrorCode>;
+using Transition = result<Transaction, ErrorCode>;
 
 struct ProducerRequest {
   int32_t timeout_ms = 0;
@@ -77,29 +77,30 @@ struct ProducerRequest {
 };
 // Handles InitProducerId when no transaction is ongoing. `new_id` is used if the epoch is exhausted. A new
 // transactional id starts from a Transaction with `new_id` and no epoch.
-[[nodiscard]] Step init_producer(const Transaction& now, const ProducerRequest& asked, ProducerId fresh,
-                                 int64_t now_ms);
+[[nodiscard]] Transition init_producer(const Transaction& current, const ProducerRequest& request, ProducerId new_id,
+                                       int64_t now_ms);
 
 // PRODUCER_FENCED or INVALID_PRODUCER_ID_MAPPING if this is not the current producer.
-[[nodiscard]] ErrorCode check_producer(const Transaction& now, const Producer& producer);
+[[nodiscard]] ErrorCode check_producer(const Transaction& current, const Producer& producer);
 
 // Begins the transaction if there is none.
-[[nodiscard]] Step add_partitions(const Transaction& now, const Partitions& added, int8_t version, int64_t now_ms);
+[[nodiscard]] Transition add_partitions(const Transaction& current, const Partitions& added, int8_t version,
+                                        int64_t now_ms);
 
 struct EndRequest {
   Producer producer;
-  bool commits = false;
+  bool is_commit = false;
   int8_t version = 0;
 };
 // Handles EndTxn. Returns null for a retry of a request that already ended the transaction with the same outcome.
-[[nodiscard]] result<std::optional<Transaction>, ErrorCode> end(const Transaction& now, const EndRequest& asked,
-                                                                ProducerId fresh, int64_t now_ms);
+[[nodiscard]] result<std::optional<Transaction>, ErrorCode> end(const Transaction& current, const EndRequest& request,
+                                                                ProducerId new_id, int64_t now_ms);
 
 // Aborts an ongoing transaction and fences its producer with an epoch bump, on timeout or when another producer takes
 // over.
-[[nodiscard]] Transaction abort_and_fence(const Transaction& now, int8_t version, int64_t now_ms);
+[[nodiscard]] Transaction abort_and_fence(const Transaction& current, int8_t version, int64_t now_ms);
 
 // Completes a prepared transaction once all markers are written.
-[[nodiscard]] Transaction complete(const Transaction& now, int64_t now_ms);
+[[nodiscard]] Transaction complete(const Transaction& current, int64_t now_ms);
 
 }  // namespace moldau::transactions

@@ -20,21 +20,22 @@ static Bytes key_of(const std::string& transactional_id) {
 }
 
 TransactionRecord transaction_record(const std::string& transactional_id, const Transaction& transaction,
-                                     ProducerId before, int16_t level) {
+                                     ProducerId previous_id, int16_t level) {
   TransactionLogValue value;
   value.producer_id = transaction.producer.id.value();
   value.producer_epoch = transaction.producer.epoch.value();
-  value.previous_producer_id = before.value();
+  value.previous_producer_id = previous_id.value();
   value.next_producer_id = transaction.next_id.value();
   value.transaction_timeout_ms = transaction.timeout_ms;
   value.transaction_status = static_cast<int8_t>(transaction.state);
   value.transaction_last_update_timestamp_ms = transaction.updated_ms;
   value.transaction_start_timestamp_ms = transaction.start_ms;
   value.client_transaction_version = transaction.version;
-  for (const TopicPartition& one : transaction.partitions) {
+  for (const TopicPartition& topic_partition : transaction.partitions) {
     auto& topics = *value.transaction_partitions;
-    if (topics.empty() || topics.back().topic != one.topic) topics.emplace_back().topic = one.topic;
-    topics.back().partition_ids.push_back(one.partition);
+    if (topics.empty() || topics.back().topic != topic_partition.topic)
+      topics.emplace_back().topic = topic_partition.topic;
+    topics.back().partition_ids.push_back(topic_partition.partition);
   }
   if (transaction.state == TransactionState::empty) value.transaction_partitions.reset();
   const int16_t version = level >= 1 ? 1 : 0;

@@ -18,7 +18,7 @@ struct TransactionRecord {
 // `level` is the finalized transaction.version; at 1 and above, values include the KIP-890 fields. `previous_id` is the
 // producer id before this transition.
 [[nodiscard]] TransactionRecord transaction_record(const std::string& transactional_id, const Transaction& transaction,
-                                                   ProducerId before, int16_t level);
+                                                   ProducerId previous_id, int16_t level);
 [[nodiscard]] TransactionRecord transaction_tombstone(const std::string& transactional_id);
 
 struct ParsedTransaction {

@@ -33,11 +33,11 @@ static void add_matching(const metadata::AclFilter& filter, const metadata::Meta
     resource.resource_name = std::get<1>(pattern);
     resource.pattern_type = std::get<2>(pattern);
     for (const metadata::Acl* acl : acls) {
-      auto& shown = resource.acls.emplace_back();
-      shown.principal = acl->principal;
-      shown.host = acl->host;
-      shown.operation = acl->operation;
-      shown.permission_type = acl->permission_type;
+      auto& description = resource.acls.emplace_back();
+      description.principal = acl->principal;
+      description.host = acl->host;
+      description.operation = acl->operation;
+      description.permission_type = acl->permission_type;
     }
   }
 }
@@ -51,7 +51,7 @@ runtime::task<Reply> handle_describe_acls(RequestContext& context, Gate<ApiKey::
     set_error(response, ErrorCode::cluster_authorization_failed);
   else if (!context.broker.config.authorizer)
     set_error(response, ErrorCode::security_disabled, "No Authorizer is configured on the broker");
-  else if (const auto problem = filter.problem())
+  else if (const auto problem = filter.validation_error())
     set_error(response, ErrorCode::invalid_request, *problem);
   else
     add_matching(filter, *context.image(), response);
@@ -62,32 +62,32 @@ runtime::task<Reply> handle_create_acls(RequestContext& context, Gate<ApiKey::cr
   MOLDAU_DECODE(CreateAclsRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::alter>();
   if (access && context.broker.config.authorizer)
-    co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
-  protocol::CreateAclsResponse refused;
-  refused.results.resize(request.creations.size());
-  for (auto& result : refused.results) {
+    co_return make_reply(context, co_await call_controller(context, *access, std::move(request)));
+  protocol::CreateAclsResponse error_response;
+  error_response.results.resize(request.creations.size());
+  for (auto& result : error_response.results) {
     if (access)
       set_error(result, ErrorCode::security_disabled, no_authorizer);
     else
       set_error(result, ErrorCode::cluster_authorization_failed);
   }
-  co_return make_reply(context, refused);
+  co_return make_reply(context, error_response);
 }
 
 runtime::task<Reply> handle_delete_acls(RequestContext& context, Gate<ApiKey::delete_acls> gate) {
   MOLDAU_DECODE(DeleteAclsRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::alter>();
   if (access && context.broker.config.authorizer)
-    co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
-  protocol::DeleteAclsResponse refused;
-  refused.filter_results.resize(request.filters.size());
-  for (auto& result : refused.filter_results) {
+    co_return make_reply(context, co_await call_controller(context, *access, std::move(request)));
+  protocol::DeleteAclsResponse error_response;
+  error_response.filter_results.resize(request.filters.size());
+  for (auto& result : error_response.filter_results) {
     if (access)
       set_error(result, ErrorCode::security_disabled, no_authorizer);
     else
       set_error(result, ErrorCode::cluster_authorization_failed);
   }
-  co_return make_reply(context, refused);
+  co_return make_reply(context, error_response);
 }
 
 }  // namespace moldau::broker

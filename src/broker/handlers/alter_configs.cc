@@ -47,7 +47,7 @@ void add_result(auto& response, const ConfigResourceKey& resource, ErrorCode err
 }
 
 // Whether this node must validate the resource locally.
-bool is_judged_here(const RequestContext& context, const auto& resource) {
+bool is_validated_locally(const RequestContext& context, const auto& resource) {
   if (has_type(resource, metadata::ResourceType::broker_logger)) return true;
   if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded) return false;
   return context.connection.role == ListenerRole::broker ||
@@ -56,13 +56,13 @@ bool is_judged_here(const RequestContext& context, const auto& resource) {
 
 // A controller cannot validate a broker's log directories, so a request sent directly to it may only uncordon them
 // (KIP-1066).
-bool cordons_unchecked(const RequestContext& context, const auto& resource) {
+bool adds_unvalidated_cordons(const RequestContext& context, const auto& resource) {
   if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded ||
-      is_judged_here(context, resource) || context.broker.controller.is_remote())
+      is_validated_locally(context, resource) || context.broker.controller.is_remote())
     return false;
   const metadata::MetadataImagePtr image = context.image();
-  const metadata::ConfigMap& now = image->find_configs(metadata::ResourceType::broker, resource.resource_name);
-  const std::string* cordoned = metadata::find_given(now, "cordoned.log.dirs");
+  const metadata::ConfigMap& current = image->find_configs(metadata::ResourceType::broker, resource.resource_name);
+  const std::string* cordoned = metadata::find_raw_value(current, "cordoned.log.dirs");
   const std::vector<std::string> before = metadata::split_list(cordoned == nullptr ? "" : *cordoned);
   return std::ranges::any_of(resource.configs, [&](const auto& config) {
     return config.name == "cordoned.log.dirs" && config.value &&
@@ -73,19 +73,19 @@ bool cordons_unchecked(const RequestContext& context, const auto& resource) {
 
 // Removes the resources that this node applies or rejects locally from `request`, and adds their results.
 template <class Request, class Response>
-void serve_own_configs(const RequestContext& context, Request& request, Response& response) {
-  Request own;
-  own.validate_only = request.validate_only;
+void serve_local_configs(const RequestContext& context, Request& request, Response& response) {
+  Request local_request;
+  local_request.validate_only = request.validate_only;
   for (const auto& resource : request.resources)
-    if (is_judged_here(context, resource)) own.resources.push_back(resource);
-  if (own.resources.empty()) return;
+    if (is_validated_locally(context, resource)) local_request.resources.push_back(resource);
+  if (local_request.resources.empty()) return;
   const metadata::ConfigContext node{.node_id = context.broker.config.node_id.value(),
-                                     .fixed = &context.broker.replicas.given_config};
-  metadata::AlteredConfigs<Response> altered;
+                                     .static_config = &context.broker.replicas.static_config};
+  metadata::AlterConfigsResult<Response> altered;
   if constexpr (std::is_same_v<Request, protocol::AlterConfigsRequest>)
-    altered = metadata::alter_configs(own, node, *context.image());
+    altered = metadata::alter_configs(local_request, node, *context.image());
   else
-    altered = metadata::incremental_alter_configs(own, node, *context.image());
+    altered = metadata::incremental_alter_configs(local_request, node, *context.image());
   if (altered.log_level) context.broker.logger_level.set(*altered.log_level);
   std::set<ConfigResourceKey> done;
   for (auto& result : altered.response.responses) {
@@ -126,21 +126,21 @@ task<Response> forward_configs(const RequestContext& context, const Request& req
 }
 
 // This broker's dynamic value of cordoned.log.dirs.
-std::optional<std::string> own_cordons(const RequestContext& context) {
+std::optional<std::string> local_cordons(const RequestContext& context) {
   const metadata::MetadataImagePtr image = context.image();
   const std::string id = std::to_string(context.broker.config.node_id.value());
   const std::string* value =
-      metadata::find_given(image->find_configs(metadata::ResourceType::broker, id), "cordoned.log.dirs");
+      metadata::find_raw_value(image->find_configs(metadata::ResourceType::broker, id), "cordoned.log.dirs");
   return value == nullptr ? std::nullopt : std::optional(*value);
 }
 
 // This broker's resource key, if the request changes its cordoned.log.dirs.
-std::optional<ConfigResourceKey> find_change_of_cordons(const RequestContext& context, const auto& request) {
+std::optional<ConfigResourceKey> find_cordon_change(const RequestContext& context, const auto& request) {
   if (request.validate_only || context.connection.role != ListenerRole::broker) return std::nullopt;
   for (const auto& resource : request.resources)
     for (const auto& config : resource.configs)
       if (config.name == "cordoned.log.dirs" && has_type(resource, metadata::ResourceType::broker) &&
-          !resource.resource_name.empty() && config.value != own_cordons(context))
+          !resource.resource_name.empty() && config.value != local_cordons(context))
         return config_key_of(resource);
   return std::nullopt;
 }
@@ -149,17 +149,18 @@ std::optional<ConfigResourceKey> find_change_of_cordons(const RequestContext& co
 // effect for the client's next request.
 task<void> await_cordons(const RequestContext& context, std::optional<std::string> before) {
   const replicas::Replicas& replicas = context.broker.replicas;
-  const auto is_in_force = [&] {
+  const auto is_applied = [&] {
     const metadata::MetadataImagePtr image = context.image();
     const metadata::Broker* self = image->find_broker(replicas.config.node_id.value());
-    if (self == nullptr || own_cordons(context) == before || replicas.applied_offset < image->offset.value())
+    if (self == nullptr || local_cordons(context) == before || replicas.applied_offset < image->offset.value())
       return false;
     const std::vector<Uuid> reported = self->cordoned_log_dirs.value_or(std::vector<Uuid>{});
     return std::ranges::all_of(replicas.directories->directories(), [&](const auto& directory) {
       return directory->is_cordoned == (std::ranges::count(reported, directory->id) > 0);
     });
   };
-  for (int64_t pause_ms = 1; pause_ms < 2000 && !is_in_force(); pause_ms *= 2) co_await runtime::sleep_ms(pause_ms);
+  for (int64_t backoff_ms = 1; backoff_ms < 2000 && !is_applied(); backoff_ms *= 2)
+    co_await runtime::sleep_ms(backoff_ms);
 }
 
 // Results are returned in request order.
@@ -176,18 +177,20 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
     });
   };
   // Reject duplicates here, so that every resource left in the request goes through authorization.
-  const NamedTwice<ConfigResourceKey> twice(request.resources, config_key_of);
+  const DuplicateKeys<ConfigResourceKey> duplicates(request.resources, config_key_of);
   reject(ErrorCode::invalid_request, "Each resource must appear at most once.",
-         [&](const auto& resource) { return twice.contains(config_key_of(resource)); });
+         [&](const auto& resource) { return duplicates.contains(config_key_of(resource)); });
 
   // A remote controller authorizes the forwarded resources itself.
   const bool forwards = context.connection.role == ListenerRole::broker && context.broker.controller.is_remote();
-  const auto sifted = gate.template sift<security::Operation::alter_configs>(request.resources, [&](const auto& one) {
-    return forwards && !is_judged_here(context, one) ? std::nullopt
-                                                     : owner_of_config(one.resource_type, one.resource_name);
-  });
-  for (const auto& resource : sifted.denied) {
-    const ErrorCode error = config_denial(resource.resource_type);
+  const auto filtered =
+      gate.template filter_authorized<security::Operation::alter_configs>(request.resources, [&](const auto& entry) {
+        return forwards && !is_validated_locally(context, entry)
+                   ? std::nullopt
+                   : config_acl_resource(entry.resource_type, entry.resource_name);
+      });
+  for (const auto& resource : filtered.denied) {
+    const ErrorCode error = config_authorization_error(resource.resource_type);
     // Kafka returns no error message for logger resources.
     const bool is_logger = has_type(resource, metadata::ResourceType::broker_logger);
     add_result(response, config_key_of(resource), error,
@@ -203,27 +206,27 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
   reject(ErrorCode::invalid_config,
          "A controller can only remove directories from cordoned.log.dirs. To add directories, send the request to the "
          "broker.",
-         [&](const auto& resource) { return cordons_unchecked(context, resource); });
-  serve_own_configs(context, request, response);
-  const std::vector<ConfigRefusal> unusable = co_await refuse_unusable(context, request);
-  for (const ConfigRefusal& refusal : unusable)
-    add_result(response, {static_cast<int8_t>(metadata::ResourceType::broker), refusal.resource_name},
-               ErrorCode::invalid_request, refusal.problem);
+         [&](const auto& resource) { return adds_unvalidated_cordons(context, resource); });
+  serve_local_configs(context, request, response);
+  const std::vector<ConfigRejection> rejections = co_await validate_broker_configs(context, request);
+  for (const ConfigRejection& rejection : rejections)
+    add_result(response, {static_cast<int8_t>(metadata::ResourceType::broker), rejection.resource_name},
+               ErrorCode::invalid_request, rejection.message);
 
   if (!request.resources.empty()) {
-    const std::optional<ConfigResourceKey> cordoned = find_change_of_cordons(context, request);
-    const std::optional<std::string> cordons_before = own_cordons(context);
-    Response decided;
+    const std::optional<ConfigResourceKey> cordoned = find_cordon_change(context, request);
+    const std::optional<std::string> cordons_before = local_cordons(context);
+    Response controller_response;
     if (forwards)
-      decided = co_await forward_configs<Response>(context, request);
+      controller_response = co_await forward_configs<Response>(context, request);
     else
-      decided = co_await ask_controller(context, sifted.kept, std::move(request));
-    const auto is_done = [&](const auto& one) {
-      return config_key_of(one) == cordoned && one.error_code == ErrorCode::none;
+      controller_response = co_await call_controller(context, filtered.kept, std::move(request));
+    const auto is_done = [&](const auto& entry) {
+      return config_key_of(entry) == cordoned && entry.error_code == ErrorCode::none;
     };
-    if (std::ranges::any_of(decided.responses, is_done)) co_await await_cordons(context, cordons_before);
-    response.throttle_time_ms = decided.throttle_time_ms;
-    std::ranges::move(decided.responses, std::back_inserter(response.responses));
+    if (std::ranges::any_of(controller_response.responses, is_done)) co_await await_cordons(context, cordons_before);
+    response.throttle_time_ms = controller_response.throttle_time_ms;
+    std::ranges::move(controller_response.responses, std::back_inserter(response.responses));
   }
   std::multimap<size_t, typename Response::AlterConfigsResourceResponse> sorted;
   for (auto& result : response.responses) {

@@ -12,16 +12,16 @@ using protocol::AlterPartitionReassignmentsResponse;
 using protocol::ErrorCode;
 
 // Like Kafka, sets the error both at the top level and for each partition.
-static AlterPartitionReassignmentsResponse refuse_reassignments(const AlterPartitionReassignmentsRequest& request) {
+static AlterPartitionReassignmentsResponse reject_reassignments(const AlterPartitionReassignmentsRequest& request) {
   AlterPartitionReassignmentsResponse response;
   response.allow_replication_factor_change = request.allow_replication_factor_change;
   set_error(response, ErrorCode::cluster_authorization_failed);
   for (const auto& topic : request.topics) {
-    auto& answer = response.responses.emplace_back();
-    answer.name = topic.name;
+    auto& topic_response = response.responses.emplace_back();
+    topic_response.name = topic.name;
     for (const auto& partition : topic.partitions) {
-      answer.partitions.emplace_back().partition_index = partition.partition_index;
-      set_error(answer.partitions.back(), ErrorCode::cluster_authorization_failed);
+      topic_response.partitions.emplace_back().partition_index = partition.partition_index;
+      set_error(topic_response.partitions.back(), ErrorCode::cluster_authorization_failed);
     }
   }
   return response;
@@ -31,8 +31,8 @@ runtime::task<Reply> handle_alter_partition_reassignments(RequestContext& contex
                                                           Gate<ApiKey::alter_partition_reassignments> gate) {
   MOLDAU_DECODE(AlterPartitionReassignmentsRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::alter>();
-  if (!access) co_return make_reply(context, refuse_reassignments(request));
-  co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
+  if (!access) co_return make_reply(context, reject_reassignments(request));
+  co_return make_reply(context, co_await call_controller(context, *access, std::move(request)));
 }
 
 }  // namespace moldau::broker

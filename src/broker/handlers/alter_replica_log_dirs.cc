@@ -30,17 +30,17 @@ bool is_too_long(const std::string& topic, int32_t partition) {
   return topic.size() + std::to_string(partition).size() + std::string_view("-.-future").size() + 32 > name_max_bytes;
 }
 
-ErrorCode refusal_of(const replicas::LogDir* target, const TopicPartition& asked) {
-  if (is_too_long(asked.first, asked.second)) return ErrorCode::invalid_topic_exception;
+ErrorCode validate_move(const replicas::LogDir* target, const TopicPartition& requested) {
+  if (is_too_long(requested.first, requested.second)) return ErrorCode::invalid_topic_exception;
   if (target == nullptr) return ErrorCode::log_dir_not_found;
   if (target->is_offline()) return ErrorCode::kafka_storage_error;
   return target->is_cordoned ? ErrorCode::invalid_replica_assignment : ErrorCode::none;
 }
 
-task<void> move(Broker& broker, Partition& partition, replicas::LogDir& target, ErrorCode& answer) {
-  const std::shared_ptr<Partition> held = partition.shared_from_this();
-  const replicas::ReplicaShard& home = broker.replicas.home_of(partition.topic_id(), partition.index());
-  answer = co_await broker.mover.of(home).move(held, target);
+task<void> move(Broker& broker, Partition& partition, replicas::LogDir& target, ErrorCode& error_code) {
+  const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
+  const replicas::ReplicaShard& owner = broker.replicas.shard_of(partition.topic_id(), partition.index());
+  error_code = co_await broker.mover.of(owner).move(keep_alive, target);
 }
 
 }  // namespace
@@ -51,42 +51,43 @@ task<Reply> handle_alter_replica_log_dirs(RequestContext& context, Gate<ApiKey::
   const metadata::MetadataImagePtr image = context.image();
   const auto access = gate.may_on_cluster<security::Operation::alter>();
   // If a partition is listed under several directories, the last one wins.
-  std::map<TopicPartition, replicas::LogDir*> asked;
+  std::map<TopicPartition, replicas::LogDir*> requested;
   for (const auto& directory : request.dirs)
     for (const auto& topic : directory.topics)
       for (const int32_t partition : topic.partitions)
-        asked[{topic.name, partition}] = broker.replicas.directories->find(directory.path);
+        requested[{topic.name, partition}] = broker.replicas.directories->find(directory.path);
 
-  std::map<TopicPartition, ErrorCode> answers;
+  std::map<TopicPartition, ErrorCode> errors;
   std::vector<PartitionCall> calls;
-  for (const auto& [name, target] : asked) {
-    ErrorCode& answer = answers[name];
-    answer = access ? refusal_of(target, name) : ErrorCode::cluster_authorization_failed;
-    if (answer != ErrorCode::none) continue;
+  for (const auto& [name, target] : requested) {
+    ErrorCode& error_code = errors[name];
+    error_code = access ? validate_move(target, name) : ErrorCode::cluster_authorization_failed;
+    if (error_code != ErrorCode::none) continue;
     const metadata::Topic* topic = image->find_topic(name.first);
-    const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(name.second);
-    if (described == nullptr || !described->has_replica(broker.config.node_id.value())) {
-      answer = described == nullptr ? ErrorCode::unknown_topic_or_partition : ErrorCode::replica_not_available;
+    const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(name.second);
+    if (state == nullptr || !state->has_replica(broker.config.node_id.value())) {
+      error_code = state == nullptr ? ErrorCode::unknown_topic_or_partition : ErrorCode::replica_not_available;
       co_await runtime::call_on(broker.replicas.first_shard().shard, [&] {
-        broker.replicas.directories->prefer(name.first, name.second, *target);
+        broker.replicas.directories->set_preferred_directory(name.first, name.second, *target);
         return runtime::ready();
       });
       continue;
     }
-    calls.push_back(
-        {.access = *access,
-         .key = {topic->id, name.second},
-         .run = [&broker, target, &answer](Partition& partition) { return move(broker, partition, *target, answer); },
-         .reject =
-             [&answer](ErrorCode error) {
-               answer = error == ErrorCode::not_leader_or_follower ? ErrorCode::replica_not_available : error;
-             },
-         .takes_any_replica = true});
+    calls.push_back({.access = *access,
+                     .key = {topic->id, name.second},
+                     .run = [&broker, target, &error_code](
+                                Partition& partition) { return move(broker, partition, *target, error_code); },
+                     .reject =
+                         [&error_code](ErrorCode error) {
+                           error_code =
+                               error == ErrorCode::not_leader_or_follower ? ErrorCode::replica_not_available : error;
+                         },
+                     .accepts_any_replica = true});
   }
   co_await call_partitions(broker.replicas, std::move(calls));
 
   AlterReplicaLogDirsResponse response;
-  for (const auto& [name, error] : answers) {
+  for (const auto& [name, error] : errors) {
     if (response.results.empty() || response.results.back().topic_name != name.first)
       response.results.emplace_back().topic_name = name.first;
     auto& partition = response.results.back().partitions.emplace_back();

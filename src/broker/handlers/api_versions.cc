@@ -14,7 +14,7 @@ using protocol::ErrorCode;
 using runtime::task;
 
 // `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?`
-static bool is_valid_software_text(std::string_view text) {
+static bool is_valid_software_string(std::string_view text) {
   const auto is_alphanumeric = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
   };
@@ -24,14 +24,14 @@ static bool is_valid_software_text(std::string_view text) {
 
 // Whether the client expects a different cluster or node, whose address may have been reassigned to this one
 // (KIP-1242).
-static bool means_another(const protocol::ApiVersionsRequest& request, const Broker& broker) {
+static bool is_misrouted(const protocol::ApiVersionsRequest& request, const Broker& broker) {
   return request.cluster_id &&
          (*request.cluster_id != broker.cluster_id || request.node_id != broker.config.node_id.value());
 }
 
 // These APIs are advertised only if a client metrics subscription exists, because clients that see them request one,
 // and some log the attempt.
-static bool is_of_telemetry(ApiKey key) {
+static bool is_telemetry_api(ApiKey key) {
   return key == ApiKey::get_telemetry_subscriptions || key == ApiKey::push_telemetry;
 }
 
@@ -39,11 +39,11 @@ static void add_served_apis(ApiVersionsResponse& response, ListenerRole role, co
   const bool has_telemetry = telemetry::has_subscriptions(image);
   for (const protocol::ApiInfo& api : protocol::api_table()) {
     if (find_handler(static_cast<int16_t>(api.key), role).handle == nullptr) continue;
-    if (is_of_telemetry(api.key) && !has_telemetry) continue;
+    if (is_telemetry_api(api.key) && !has_telemetry) continue;
     auto& entry = response.api_keys.emplace_back();
     entry.api_key = static_cast<int16_t>(api.key);
-    entry.min_version = offered_versions(api, role).min;
-    entry.max_version = offered_versions(api, role).max;
+    entry.min_version = advertised_versions(api, role).min;
+    entry.max_version = advertised_versions(api, role).max;
   }
 }
 
@@ -83,15 +83,15 @@ task<Reply> handle_api_versions(RequestContext& context, Gate<ApiKey::api_versio
   }
   MOLDAU_DECODE(ApiVersionsRequest, request, context);
   if (context.version >= 3) {
-    if (!is_valid_software_text(request.client_software_name) ||
-        !is_valid_software_text(request.client_software_version)) {
+    if (!is_valid_software_string(request.client_software_name) ||
+        !is_valid_software_string(request.client_software_version)) {
       response.error_code = ErrorCode::invalid_request;
       co_return make_reply(context, response);
     }
     context.connection.software_name = request.client_software_name.substr(0, telemetry::max_client_text_bytes);
     context.connection.software_version = request.client_software_version.substr(0, telemetry::max_client_text_bytes);
   }
-  if (context.connection.role == ListenerRole::broker && means_another(request, context.broker)) {
+  if (context.connection.role == ListenerRole::broker && is_misrouted(request, context.broker)) {
     response.error_code = ErrorCode::rebootstrap_required;
     co_return make_reply(context, response);
   }

@@ -39,7 +39,7 @@ task<Reply> handle_get_telemetry_subscriptions(RequestContext& context, Gate<Api
       context, is_new ? runtime::random_uuid(context.broker.replicas.environment) : request.client_instance_id);
   const metadata::MetadataImagePtr image = context.image();
   co_return make_reply(context, co_await with_telemetry(context.broker, [&](auto& telemetry, int64_t now_ms) {
-                         return telemetry.ask(client, *image, now_ms);
+                         return telemetry.get_subscriptions(client, *image, now_ms);
                        }));
 }
 
@@ -48,15 +48,15 @@ static result<telemetry::Report, std::string> read_report(const protocol::PushTe
   if (request.metrics.empty()) return telemetry::Report{};
   const auto codec = static_cast<protocol::Codec>(request.compression_type);
   const auto bytes = protocol::decompress(codec, request.metrics, max_push_bytes * max_expansion);
-  if (!bytes) return fail(std::string(bytes.error().what));
-  return telemetry::decode_otlp(*bytes, telemetry::max_metrics_of_client);
+  if (!bytes) return fail(std::string(bytes.error().message));
+  return telemetry::decode_otlp(*bytes, telemetry::max_metrics_per_client);
 }
 
 // Runs on the telemetry shard. Decodes one push at a time, because pushes need no authorization and share worker
 // threads with appends.
 static task<ErrorCode> store_report(Broker& broker, const telemetry::Client& client,
                                     const protocol::PushTelemetryRequest& request) {
-  const runtime::Mutex::Held turn = co_await broker.decoding_telemetry.lock();
+  const runtime::Mutex::Guard lock = co_await broker.decoding_telemetry.lock();
   result<telemetry::Report, std::string> report = telemetry::Report{};
   co_await broker.replicas.environment.run_off_shard(
       [&] { report = read_report(request, static_cast<size_t>(broker.config.network.telemetry_max_bytes)); });

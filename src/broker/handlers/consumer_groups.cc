@@ -51,48 +51,49 @@ static task<std::optional<groups::MatchedTopics>> match_topics(const RequestCont
 
 task<Reply> handle_consumer_group_heartbeat(RequestContext& context, Gate<ApiKey::consumer_group_heartbeat> gate) {
   MOLDAU_DECODE(ConsumerGroupHeartbeatRequest, request, context);
-  const auto refuse = [&context](ErrorCode error, std::optional<std::string> reason) {
+  const auto reject = [&context](ErrorCode error, std::optional<std::string> reason) {
     ConsumerGroupHeartbeatResponse response;
     response.error_code = error;
     response.error_message = std::move(reason);
     return make_reply(context, response);
   };
-  if (!is_enabled(context)) co_return refuse(ErrorCode::unsupported_version, not_enabled);
+  if (!is_enabled(context)) co_return reject(ErrorCode::unsupported_version, not_enabled);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
-  if (!access) co_return refuse(ErrorCode::group_authorization_failed, std::nullopt);
+  if (!access) co_return reject(ErrorCode::group_authorization_failed, std::nullopt);
   if (request.subscribed_topic_names)
     for (const std::string& topic : *request.subscribed_topic_names)
       if (!gate.may<Operation::describe, ResourceType::topic>(topic))
-        co_return refuse(ErrorCode::topic_authorization_failed, "Not authorized to describe the topic " + topic + ".");
+        co_return reject(ErrorCode::topic_authorization_failed, "Not authorized to describe the topic " + topic + ".");
 
   groups::ConsumerHeartbeat heartbeat{std::move(request)};
   while (true) {
-    const auto response = co_await ask_coordinator(context, *access, heartbeat);
-    if (!response) co_return refuse(response.error(), std::nullopt);
-    const auto* const wanted = std::get_if<groups::RegexToMatch>(&*response);
-    if (wanted == nullptr) co_return make_reply(context, std::get<ConsumerGroupHeartbeatResponse>(*response));
-    heartbeat.matched = co_await match_topics(context, gate, wanted->regex);
+    const auto response = co_await call_coordinator(context, *access, heartbeat);
+    if (!response) co_return reject(response.error(), std::nullopt);
+    const auto* const unresolved = std::get_if<groups::RegexToMatch>(&*response);
+    if (unresolved == nullptr) co_return make_reply(context, std::get<ConsumerGroupHeartbeatResponse>(*response));
+    heartbeat.matched = co_await match_topics(context, gate, unresolved->regex);
     if (!heartbeat.matched)
-      co_return refuse(ErrorCode::invalid_regular_expression,
-                       fmt::format("'{}' is not a valid RE2 regular expression, or is too large.", wanted->regex));
+      co_return reject(ErrorCode::invalid_regular_expression,
+                       fmt::format("'{}' is not a valid RE2 regular expression, or is too large.", unresolved->regex));
   }
 }
 
 // Replaces the description with an error if the group uses a topic that the caller may not describe.
-static void hide_secret_topics(ConsumerGroupDescribeResponse::DescribedGroup& group,
-                               const Gate<ApiKey::consumer_group_describe>& gate) {
-  const auto may_know = [&](const std::string& topic) {
+static void hide_unauthorized_topics(ConsumerGroupDescribeResponse::DescribedGroup& group,
+                                     const Gate<ApiKey::consumer_group_describe>& gate) {
+  const auto may_describe = [&](const std::string& topic) {
     return gate.may<Operation::describe, ResourceType::topic>(topic, false).has_value();
   };
-  const auto may_know_all = [&](const auto& assignment) {
-    return std::ranges::all_of(assignment.topic_partitions, may_know, [](const auto& one) { return one.topic_name; });
+  const auto may_describe_all = [&](const auto& assignment) {
+    return std::ranges::all_of(assignment.topic_partitions, may_describe,
+                               [](const auto& entry) { return entry.topic_name; });
   };
-  const bool may_see = std::ranges::all_of(group.members, [&](const auto& member) {
-    return std::ranges::all_of(member.subscribed_topic_names, may_know) && may_know_all(member.assignment) &&
-           may_know_all(member.target_assignment);
+  const bool is_authorized = std::ranges::all_of(group.members, [&](const auto& member) {
+    return std::ranges::all_of(member.subscribed_topic_names, may_describe) && may_describe_all(member.assignment) &&
+           may_describe_all(member.target_assignment);
   });
-  if (may_see) return;
+  if (is_authorized) return;
   set_error(group, ErrorCode::topic_authorization_failed,
             "The described group uses topics that the client is not authorized to describe.");
   group.members.clear();
@@ -101,37 +102,37 @@ static void hide_secret_topics(ConsumerGroupDescribeResponse::DescribedGroup& gr
 task<Reply> handle_consumer_group_describe(RequestContext& context, Gate<ApiKey::consumer_group_describe> gate) {
   MOLDAU_DECODE(ConsumerGroupDescribeRequest, request, context);
   ConsumerGroupDescribeResponse response;
-  const auto refuse = [&response](const std::string& group_id, ErrorCode error, std::optional<std::string> reason) {
+  const auto reject = [&response](const std::string& group_id, ErrorCode error, std::optional<std::string> reason) {
     auto& group = response.groups.emplace_back();
     group.group_id = group_id;
     group.error_code = error;
     group.error_message = std::move(reason);
   };
   if (!is_enabled(context)) {
-    for (const std::string& group_id : request.group_ids) refuse(group_id, ErrorCode::unsupported_version, not_enabled);
+    for (const std::string& group_id : request.group_ids) reject(group_id, ErrorCode::unsupported_version, not_enabled);
     co_return make_reply(context, response);
   }
-  const auto sifted = gate.sift<Operation::describe>(request.group_ids, group_resource);
-  for (const std::string& group_id : sifted.denied)
-    refuse(group_id, ErrorCode::group_authorization_failed, std::nullopt);
-  const auto part_of = [](const std::vector<std::string>& ids) {
+  const auto filtered = gate.filter_authorized<Operation::describe>(request.group_ids, group_resource);
+  for (const std::string& group_id : filtered.denied)
+    reject(group_id, ErrorCode::group_authorization_failed, std::nullopt);
+  const auto make_request = [](const std::vector<std::string>& ids) {
     ConsumerGroupDescribeRequest part;
     part.group_ids = ids;
     return groups::Request(std::move(part));
   };
-  protocol::ResponseBudget budget(context.shard.descriptions);
-  auto parts =
-      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget), request.group_ids, part_of);
+  protocol::ResponseBudget budget(context.shard.describe_pool);
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+                                                                request.group_ids, make_request);
   for (auto& part : parts) {
-    if (!part.answer)
-      for (const std::string& group_id : part.groups) refuse(group_id, part.answer.error(), std::nullopt);
+    if (!part.response)
+      for (const std::string& group_id : part.groups) reject(group_id, part.response.error(), std::nullopt);
     else
-      std::ranges::move(std::get<ConsumerGroupDescribeResponse>(*part.answer).groups,
+      std::ranges::move(std::get<ConsumerGroupDescribeResponse>(*part.response).groups,
                         std::back_inserter(response.groups));
   }
   for (auto& group : response.groups) {
     if (group.error_code != ErrorCode::none) continue;
-    hide_secret_topics(group, gate);
+    hide_unauthorized_topics(group, gate);
     if (request.include_authorized_operations && group.error_code == ErrorCode::none)
       group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
   }

@@ -8,21 +8,21 @@ namespace moldau::broker {
 
 using protocol::CreatePartitionsRequest;
 using protocol::ErrorCode;
-using GrowingTopic = CreatePartitionsRequest::CreatePartitionsTopic;
+using PartitionsTopic = CreatePartitionsRequest::CreatePartitionsTopic;
 
 runtime::task<Reply> handle_create_partitions(RequestContext& context, Gate<ApiKey::create_partitions> gate) {
   MOLDAU_DECODE(CreatePartitionsRequest, request, context);
-  const NamedTwice<std::string> twice(request.topics, [](const GrowingTopic& topic) { return topic.name; });
-  const auto sifted = gate.sift<security::Operation::alter>(
-      request.topics, [&](const GrowingTopic& topic) -> std::optional<security::Resource> {
-        if (twice.contains(topic.name)) return std::nullopt;
+  const DuplicateKeys<std::string> duplicates(request.topics, [](const PartitionsTopic& topic) { return topic.name; });
+  const auto filtered = gate.filter_authorized<security::Operation::alter>(
+      request.topics, [&](const PartitionsTopic& topic) -> std::optional<security::Resource> {
+        if (duplicates.contains(topic.name)) return std::nullopt;
         return security::Resource{security::ResourceType::topic, topic.name};
       });
-  auto response = co_await ask_controller(context, sifted.kept, std::move(request));
-  for (const GrowingTopic& topic : sifted.denied) {
-    auto& answer = response.results.emplace_back();
-    answer.name = topic.name;
-    answer.error_code = ErrorCode::topic_authorization_failed;
+  auto response = co_await call_controller(context, filtered.kept, std::move(request));
+  for (const PartitionsTopic& topic : filtered.denied) {
+    auto& topic_result = response.results.emplace_back();
+    topic_result.name = topic.name;
+    topic_result.error_code = ErrorCode::topic_authorization_failed;
   }
   co_return make_reply(context, response);
 }

@@ -22,12 +22,12 @@ static void hide_configs(protocol::CreateTopicsResponse::CreatableTopicResult& t
 }
 
 // A name collision error (a.b and a_b) must not reveal the existing topic to an unauthorized caller.
-static void hide_other_topic(protocol::CreateTopicsResponse::CreatableTopicResult& topic,
-                             const Gate<ApiKey::create_topics>& gate) {
-  constexpr std::string_view before_name = " collides with existing topic: ";
-  const size_t found = topic.error_message ? topic.error_message->find(before_name) : std::string::npos;
+static void hide_colliding_topic(protocol::CreateTopicsResponse::CreatableTopicResult& topic,
+                                 const Gate<ApiKey::create_topics>& gate) {
+  constexpr std::string_view prefix = " collides with existing topic: ";
+  const size_t found = topic.error_message ? topic.error_message->find(prefix) : std::string::npos;
   if (found == std::string::npos) return;
-  const std::string other = topic.error_message->substr(found + before_name.size());
+  const std::string other = topic.error_message->substr(found + prefix.size());
   if (!gate.may<Operation::describe_configs, ResourceType::topic>(other, false))
     topic.error_message = topic.error_message->substr(0, found) + " collides with another topic";
 }
@@ -36,36 +36,35 @@ runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::
   MOLDAU_DECODE(CreateTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
   // Duplicates stay in the request without authorization, so that the controller rejects them.
-  const NamedTwice<std::string> twice(request.topics, [](const CreatableTopic& topic) { return topic.name; });
+  const DuplicateKeys<std::string> duplicates(request.topics, [](const CreatableTopic& topic) { return topic.name; });
   std::vector<std::pair<std::string, metadata::ApiError>> denied;
   if (!access) {
-    auto sifted = gate.sift<Operation::create>(request.topics,
-                                               [&](const CreatableTopic& topic) -> std::optional<security::Resource> {
-                                                 if (twice.contains(topic.name) || topic.name == "__cluster_metadata")
-                                                   return std::nullopt;
-                                                 return security::Resource{ResourceType::topic, topic.name};
-                                               });
-    access = sifted.kept;
-    for (const CreatableTopic& topic : sifted.denied)
+    auto filtered = gate.filter_authorized<Operation::create>(
+        request.topics, [&](const CreatableTopic& topic) -> std::optional<security::Resource> {
+          if (duplicates.contains(topic.name) || topic.name == "__cluster_metadata") return std::nullopt;
+          return security::Resource{ResourceType::topic, topic.name};
+        });
+    access = filtered.kept;
+    for (const CreatableTopic& topic : filtered.denied)
       denied.push_back({topic.name, {ErrorCode::topic_authorization_failed, "Authorization failed."}});
   }
   std::erase_if(request.topics, [&](const CreatableTopic& topic) {
-    if (twice.contains(topic.name)) return false;
+    if (duplicates.contains(topic.name)) return false;
     const auto denial = schedule_denial(gate, topic.configs);
     if (denial) denied.emplace_back(topic.name, *denial);
     return denial.has_value();
   });
-  auto response = co_await ask_controller(context, *access, std::move(request));
-  for (auto& topic : response.topics) hide_other_topic(topic, gate);
+  auto response = co_await call_controller(context, *access, std::move(request));
+  for (auto& topic : response.topics) hide_colliding_topic(topic, gate);
   for (auto& topic : response.topics)
     if (topic.error_code == ErrorCode::none &&
         !gate.may<Operation::describe_configs, ResourceType::topic>(topic.name, false))
       hide_configs(topic);
   for (const auto& [name, error] : denied) {
-    auto& answer = response.topics.emplace_back();
-    answer.name = name;
-    answer.error_code = error.code;
-    answer.error_message = error.message;
+    auto& topic_result = response.topics.emplace_back();
+    topic_result.name = name;
+    topic_result.error_code = error.code;
+    topic_result.error_message = error.message;
   }
   co_return make_reply(context, response);
 }

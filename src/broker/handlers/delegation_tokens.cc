@@ -22,34 +22,34 @@ using runtime::task;
 
 static constexpr int64_t no_token_timestamp = -1;
 
-static std::string text_of_principal(std::string_view type, std::string_view name) {
+static std::string principal_string(std::string_view type, std::string_view name) {
   return std::string(type) + ":" + std::string(name);
 }
-static std::string text_of_principal(const security::Principal& principal) {
-  return text_of_principal(principal.type, principal.name);
+static std::string principal_string(const security::Principal& principal) {
+  return principal_string(principal.type, principal.name);
 }
 
 // All unauthenticated clients share the ANONYMOUS principal.
-static bool may_ask_for_tokens(const security::Principal& principal) {
-  return principal != security::Principal{} && !principal.is_by_token;
+static bool allows_token_requests(const security::Principal& principal) {
+  return principal != security::Principal{} && !principal.is_token_authenticated;
 }
 
 // Runs the operation on the local controller. Other nodes forward the request here.
 template <class Response, class Decide>
-static task<Response> decide_on_token(RequestContext& context, Decide decide) {
-  controller::TokenRules rules = controller::token_rules(context.broker.replicas.given_config);
+static task<Response> run_token_operation(RequestContext& context, Decide decide) {
+  controller::TokenConfig rules = controller::token_config(context.broker.replicas.static_config);
   rules.max_bytes = static_cast<int64_t>(context.shard.memory_plan.tokens_bytes);
-  const controller::TokenCaller caller{text_of_principal(context.connection.principal),
+  const controller::TokenCaller caller{principal_string(context.connection.principal),
                                        context.broker.replicas.environment.wall_clock_ms()};
   Response response;
-  const ErrorCode error = co_await context.broker.controller.decide_here(
+  const ErrorCode error = co_await context.broker.controller.run_locally(
       context.version, [&](const controller::Controller& controller, const controller::RequestContext&) {
-        auto answer = decide(*controller.image(), caller, rules);
-        response = std::move(answer.response);
-        return std::move(answer.records);
+        auto outcome = decide(*controller.image(), caller, rules);
+        response = std::move(outcome.response);
+        return std::move(outcome.records);
       });
   if (error != ErrorCode::none) response = Response{.error_code = error};
-  context.connection.needs_another_controller = error == ErrorCode::not_controller;
+  context.connection.got_not_controller = error == ErrorCode::not_controller;
   co_return response;
 }
 
@@ -63,14 +63,14 @@ task<Reply> handle_create_delegation_token(RequestContext& context, Gate<ApiKey:
   protocol::CreateDelegationTokenResponse response{.issue_timestamp_ms = no_token_timestamp,
                                                    .expiry_timestamp_ms = no_token_timestamp,
                                                    .max_timestamp_ms = no_token_timestamp};
-  if (!may_ask_for_tokens(requester)) {
+  if (!allows_token_requests(requester)) {
     response.error_code = ErrorCode::delegation_token_request_not_allowed;
   } else if (owner != requester &&
-             !gate.may<security::Operation::create_tokens, security::ResourceType::user>(text_of_principal(owner))) {
+             !gate.may<security::Operation::create_tokens, security::ResourceType::user>(principal_string(owner))) {
     response.error_code = ErrorCode::delegation_token_authorization_failed;
   } else {
     const Uuid id = runtime::random_uuid(context.broker.replicas.environment);
-    response = co_await decide_on_token<protocol::CreateDelegationTokenResponse>(
+    response = co_await run_token_operation<protocol::CreateDelegationTokenResponse>(
         context, [&](const auto& image, const auto& caller, const auto& rules) {
           return controller::create_token(image, request, caller, rules, id);
         });
@@ -86,10 +86,10 @@ task<Reply> handle_renew_delegation_token(RequestContext& context, Gate<ApiKey::
   gate.is_open();
   MOLDAU_DECODE(RenewDelegationTokenRequest, request, context);
   using Response = protocol::RenewDelegationTokenResponse;
-  if (!may_ask_for_tokens(context.connection.principal))
+  if (!allows_token_requests(context.connection.principal))
     co_return make_reply(context, Response{.error_code = ErrorCode::delegation_token_request_not_allowed,
                                            .expiry_timestamp_ms = no_token_timestamp});
-  co_return make_reply(context, co_await decide_on_token<Response>(
+  co_return make_reply(context, co_await run_token_operation<Response>(
                                     context, [&](const auto& image, const auto& caller, const auto& rules) {
                                       return controller::renew_token(image, request, caller, rules);
                                     }));
@@ -99,10 +99,10 @@ task<Reply> handle_expire_delegation_token(RequestContext& context, Gate<ApiKey:
   gate.is_open();
   MOLDAU_DECODE(ExpireDelegationTokenRequest, request, context);
   using Response = protocol::ExpireDelegationTokenResponse;
-  if (!may_ask_for_tokens(context.connection.principal))
+  if (!allows_token_requests(context.connection.principal))
     co_return make_reply(context, Response{.error_code = ErrorCode::delegation_token_request_not_allowed,
                                            .expiry_timestamp_ms = no_token_timestamp});
-  co_return make_reply(context, co_await decide_on_token<Response>(
+  co_return make_reply(context, co_await run_token_operation<Response>(
                                     context, [&](const auto& image, const auto& caller, const auto& rules) {
                                       return controller::expire_token(image, request, caller, rules);
                                     }));
@@ -119,40 +119,41 @@ static void set_principal(std::string_view text, std::string& type, std::string&
 }
 
 static DescribedToken describe_token(const metadata::DelegationToken& token, const std::string& secret_key) {
-  DescribedToken described{.issue_timestamp = token.issue_timestamp_ms,
-                           .expiry_timestamp = token.expiration_timestamp_ms,
-                           .max_timestamp = token.max_timestamp_ms,
-                           .token_id = token.token_id,
-                           .hmac = sasl::token_hmac(secret_key, token.token_id)};
-  set_principal(token.owner, described.principal_type, described.principal_name);
-  set_principal(token.requester, described.token_requester_principal_type, described.token_requester_principal_name);
+  DescribedToken description{.issue_timestamp = token.issue_timestamp_ms,
+                             .expiry_timestamp = token.expiration_timestamp_ms,
+                             .max_timestamp = token.max_timestamp_ms,
+                             .token_id = token.token_id,
+                             .hmac = sasl::token_hmac(secret_key, token.token_id)};
+  set_principal(token.owner, description.principal_type, description.principal_name);
+  set_principal(token.requester, description.token_requester_principal_type,
+                description.token_requester_principal_name);
   for (const std::string& renewer : token.renewers) {
-    auto& added = described.renewers.emplace_back();
+    auto& added = description.renewers.emplace_back();
     set_principal(renewer, added.principal_type, added.principal_name);
   }
-  return described;
+  return description;
 }
 
 static bool is_token_of(const metadata::DelegationToken& token, const std::set<std::string>& principals) {
-  const auto is_meant = [&principals](const std::string& principal) { return principals.contains(principal); };
-  return is_meant(token.owner) || is_meant(token.requester) || std::ranges::any_of(token.renewers, is_meant);
+  const auto matches = [&principals](const std::string& principal) { return principals.contains(principal); };
+  return matches(token.owner) || matches(token.requester) || std::ranges::any_of(token.renewers, matches);
 }
 
 task<Reply> handle_describe_delegation_token(RequestContext& context, Gate<ApiKey::describe_delegation_token> gate) {
   MOLDAU_DECODE(DescribeDelegationTokenRequest, request, context);
   protocol::DescribeDelegationTokenResponse response;
-  const std::string secret_key = controller::token_rules(context.broker.replicas.given_config).secret_key;
-  if (!may_ask_for_tokens(context.connection.principal))
+  const std::string secret_key = controller::token_config(context.broker.replicas.static_config).secret_key;
+  if (!allows_token_requests(context.connection.principal))
     response.error_code = ErrorCode::delegation_token_request_not_allowed;
   else if (secret_key.empty())
     response.error_code = ErrorCode::delegation_token_auth_disabled;
   if (response.error_code != ErrorCode::none) co_return make_reply(context, response);
 
-  const std::set caller{text_of_principal(context.connection.principal)};
+  const std::set caller{principal_string(context.connection.principal)};
   std::set<std::string> owners;
   if (request.owners)
     for (const auto& owner : *request.owners)
-      owners.insert(text_of_principal(owner.principal_type, owner.principal_name));
+      owners.insert(principal_string(owner.principal_type, owner.principal_name));
   using enum security::Operation;
   const metadata::MetadataImagePtr image = context.image();
   for (const auto& [id, token] : image->delegation_tokens)

@@ -13,26 +13,26 @@ using security::Operation;
 runtime::task<Reply> handle_delete_groups(RequestContext& context, Gate<ApiKey::delete_groups> gate) {
   MOLDAU_DECODE(DeleteGroupsRequest, request, context);
   DeleteGroupsResponse response;
-  const auto refuse = [&response](const std::string& group_id, ErrorCode error) {
+  const auto reject = [&response](const std::string& group_id, ErrorCode error) {
     auto& entry = response.results.emplace_back();
     entry.group_id = group_id;
     entry.error_code = error;
   };
-  const auto sifted = gate.sift<Operation::delete_>(request.groups_names, group_resource);
-  const auto part_of = [](const std::vector<std::string>& ids) {
+  const auto filtered = gate.filter_authorized<Operation::delete_>(request.groups_names, group_resource);
+  const auto make_request = [](const std::vector<std::string>& ids) {
     DeleteGroupsRequest part;
     part.groups_names = ids;
     return groups::Request(std::move(part));
   };
-  auto parts =
-      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.groups_names, part_of);
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context), request.groups_names,
+                                                                make_request);
   for (auto& part : parts) {
-    if (part.answer)
-      std::ranges::move(std::get<DeleteGroupsResponse>(*part.answer).results, std::back_inserter(response.results));
+    if (part.response)
+      std::ranges::move(std::get<DeleteGroupsResponse>(*part.response).results, std::back_inserter(response.results));
     else
-      for (const std::string& group_id : part.groups) refuse(group_id, part.answer.error());
+      for (const std::string& group_id : part.groups) reject(group_id, part.response.error());
   }
-  for (const std::string& group_id : sifted.denied) refuse(group_id, ErrorCode::group_authorization_failed);
+  for (const std::string& group_id : filtered.denied) reject(group_id, ErrorCode::group_authorization_failed);
   co_return make_reply(context, response);
 }
 

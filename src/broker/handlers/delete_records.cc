@@ -21,34 +21,34 @@ using security::Operation;
 
 using DeleteRecordsResult = DeleteRecordsResponse::DeleteRecordsPartitionResult;
 
-static void refuse(DeleteRecordsResult& answer, ErrorCode error) {
-  answer.error_code = error;
-  answer.low_watermark = -1;
+static void reject(DeleteRecordsResult& partition_result, ErrorCode error) {
+  partition_result.error_code = error;
+  partition_result.low_watermark = -1;
 }
 
-static task<void> cancel_waiting(std::shared_ptr<schedules::Schedule> schedule, delivery::OffsetRange offsets,
+static task<void> cancel_pending(std::shared_ptr<schedules::Schedule> schedule, delivery::OffsetRange offsets,
                                  DeleteRecordsResult& result) {
   if (!schedule) co_return;
   const auto count = co_await schedule->cancel(offsets);
-  if (!count) co_return refuse(result, ErrorCode::request_timed_out);
+  if (!count) co_return reject(result, ErrorCode::request_timed_out);
   result.cancelled_count = *count;
 }
 
 // `schedule` is null for an ordinary topic.
 static task<void> delete_before(Partition& partition, const schedules::Schedule* schedule, int64_t offset,
-                                int64_t deadline_us, DeleteRecordsResult& answer) {
-  const std::shared_ptr<Partition> held = partition.shared_from_this();
+                                int64_t deadline_us, DeleteRecordsResult& partition_result) {
+  const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
   const storage::Log& log = partition.log();
-  if (!log.config().is_deleted)
-    co_return refuse(answer, ErrorCode::policy_violation);  // as in Kafka, not for compact-only topics
+  if (!log.config().has_delete_policy)
+    co_return reject(partition_result, ErrorCode::policy_violation);  // as in Kafka, not for compact-only topics
   Offset to = offset == -1 ? log.high_watermark() : Offset(offset);
-  if (to.value() < 0) co_return refuse(answer, ErrorCode::offset_out_of_range);
+  if (to.value() < 0) co_return reject(partition_result, ErrorCode::offset_out_of_range);
   if (schedule != nullptr && to <= log.high_watermark()) to = std::min(to, schedule->first_needed_offset());
   const auto deleted = co_await partition.delete_records_before(to);
-  if (!deleted) co_return refuse(answer, deleted.error().code);
+  if (!deleted) co_return reject(partition_result, deleted.error().code);
   if (const ErrorCode error = co_await partition.wait_deleted(to, deadline_us); error != ErrorCode::none)
-    co_return refuse(answer, error);
-  answer.low_watermark = partition.log().log_start_offset().value();
+    co_return reject(partition_result, error);
+  partition_result.low_watermark = partition.log().log_start_offset().value();
 }
 
 static task<void> delete_or_cancel(const Broker& broker, Partition& partition,
@@ -56,9 +56,9 @@ static task<void> delete_or_cancel(const Broker& broker, Partition& partition,
                                    DeleteRecordsResult& result) {
   const std::shared_ptr<schedules::Schedule> schedule = broker.schedules.find(partition);
   if (!schedule && partition.log().config().is_schedule)
-    refuse(result, ErrorCode::not_leader_or_follower);  // a leadership change is in progress
+    reject(result, ErrorCode::not_leader_or_follower);  // a leadership change is in progress
   else if (request.cancel_from < request.cancel_end)
-    co_await cancel_waiting(schedule, {request.cancel_from, request.cancel_end}, result);
+    co_await cancel_pending(schedule, {request.cancel_from, request.cancel_end}, result);
   else
     co_await delete_before(partition, schedule.get(), request.offset, deadline_us, result);
 }
@@ -75,23 +75,24 @@ task<Reply> handle_delete_records(RequestContext& context, Gate<ApiKey::delete_r
     response.topics[i].partitions.resize(request.topics[i].partitions.size());
     const auto topic = resolve_topic<Operation::delete_>(gate, *image, request.topics[i].name);
     for (size_t j = 0; j < request.topics[i].partitions.size(); ++j) {
-      const auto& asked = request.topics[i].partitions[j];
-      DeleteRecordsResult& answer = response.topics[i].partitions[j];
-      answer.partition_index = asked.partition_index;
+      const auto& requested = request.topics[i].partitions[j];
+      DeleteRecordsResult& partition_result = response.topics[i].partitions[j];
+      partition_result.partition_index = requested.partition_index;
       if (!topic) {
-        refuse(answer, topic.error());
-      } else if (!topic->has(asked.partition_index)) {
-        refuse(answer, ErrorCode::unknown_topic_or_partition);
+        reject(partition_result, topic.error());
+      } else if (!topic->has(requested.partition_index)) {
+        reject(partition_result, ErrorCode::unknown_topic_or_partition);
       } else if (protocol::is_internal_topic(topic->topic->name)) {
-        refuse(answer, ErrorCode::invalid_topic_exception);
+        reject(partition_result, ErrorCode::invalid_topic_exception);
       } else {
         calls.push_back({.access = topic->access,
-                         .key = {topic->topic->id, asked.partition_index},
+                         .key = {topic->topic->id, requested.partition_index},
                          .run =
-                             [&context, &asked, &answer, deadline_us](Partition& partition) {
-                               return delete_or_cancel(context.broker, partition, asked, deadline_us, answer);
+                             [&context, &requested, &partition_result, deadline_us](Partition& partition) {
+                               return delete_or_cancel(context.broker, partition, requested, deadline_us,
+                                                       partition_result);
                              },
-                         .reject = [&answer](ErrorCode error) { refuse(answer, error); }});
+                         .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); }});
       }
     }
   }

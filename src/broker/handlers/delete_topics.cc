@@ -16,46 +16,47 @@ using TopicsGate = Gate<ApiKey::delete_topics>;
 
 namespace {
 
-struct Sorted {
-  security::Sifted<DeletableTopic> sifted;
+struct FilteredTopics {
+  security::Filtered<DeletableTopic> filtered;
   std::vector<DeletableTopic> unknown;
 };
 
 // Removes the topics that the caller may not delete or describe. Duplicate and malformed entries stay, because the
 // controller rejects them for any caller. A name unknown to this broker stays if the caller may delete it. Other
 // unknown topics are removed, because the controller may already know them and would delete them unauthorized.
-Sorted sift(std::vector<DeletableTopic>& topics, const TopicsGate& gate, const metadata::MetadataImage& image) {
+FilteredTopics filter_authorized(std::vector<DeletableTopic>& topics, const TopicsGate& gate,
+                                 const metadata::MetadataImage& image) {
   using Key = std::pair<std::optional<std::string>, Uuid>;
   const auto key_of = [](const DeletableTopic& topic) { return Key{topic.name, topic.topic_id}; };
-  const NamedTwice<Key> twice(topics, key_of);
-  const auto is_in_order = [&](const DeletableTopic& topic) {
-    return topic.name.has_value() == topic.topic_id.is_zero() && !twice.contains(key_of(topic));
+  const DuplicateKeys<Key> duplicates(topics, key_of);
+  const auto is_well_formed = [&](const DeletableTopic& topic) {
+    return topic.name.has_value() == topic.topic_id.is_zero() && !duplicates.contains(key_of(topic));
   };
   const auto find = [&image](const DeletableTopic& topic) {
     return topic.name ? image.find_topic(*topic.name) : image.find_topic(topic.topic_id);
   };
   std::vector<DeletableTopic> hidden;
   std::erase_if(topics, [&](const DeletableTopic& topic) {
-    if (!topic.name || !is_in_order(topic) || gate.may<Operation::describe, ResourceType::topic>(*topic.name))
+    if (!topic.name || !is_well_formed(topic) || gate.may<Operation::describe, ResourceType::topic>(*topic.name))
       return false;
     hidden.push_back(topic);
     return true;
   });
   std::vector<DeletableTopic> unknown;
   std::erase_if(topics, [&](const DeletableTopic& topic) {
-    if (!is_in_order(topic) || find(topic) != nullptr) return false;
+    if (!is_well_formed(topic) || find(topic) != nullptr) return false;
     if (topic.name && gate.may<Operation::delete_, ResourceType::topic>(*topic.name, false)) return false;
     unknown.push_back(topic);
     return true;
   });
-  auto sifted =
-      gate.sift<Operation::delete_>(topics, [&](const DeletableTopic& topic) -> std::optional<security::Resource> {
-        if (!is_in_order(topic)) return std::nullopt;
+  auto filtered = gate.filter_authorized<Operation::delete_>(
+      topics, [&](const DeletableTopic& topic) -> std::optional<security::Resource> {
+        if (!is_well_formed(topic)) return std::nullopt;
         const metadata::Topic* found = find(topic);
         return security::Resource{ResourceType::topic, found == nullptr ? std::string_view(*topic.name) : found->name};
       });
-  std::ranges::move(hidden, std::back_inserter(sifted.denied));
-  return {std::move(sifted), std::move(unknown)};
+  std::ranges::move(hidden, std::back_inserter(filtered.denied));
+  return {std::move(filtered), std::move(unknown)};
 }
 
 }  // namespace
@@ -69,29 +70,30 @@ runtime::task<Reply> handle_delete_topics(RequestContext& context, TopicsGate ga
   if (!access) {
     for (std::string& name : request.topic_names) request.topics.emplace_back().name = std::move(name);
     request.topic_names.clear();
-    std::vector<DeletableTopic> nothing;  // if topic deletion is disabled, every topic gets that error
-    auto sorted = sift(context.broker.config.topics.delete_topic_enable ? request.topics : nothing, gate, *image);
-    access = sorted.sifted.kept;
-    denied = std::move(sorted.sifted.denied);
-    unknown = std::move(sorted.unknown);
+    std::vector<DeletableTopic> no_topics;  // if topic deletion is disabled, every topic gets that error
+    auto filter_result =
+        filter_authorized(context.broker.config.topics.delete_topic_enable ? request.topics : no_topics, gate, *image);
+    access = filter_result.filtered.kept;
+    denied = std::move(filter_result.filtered.denied);
+    unknown = std::move(filter_result.unknown);
   }
-  auto response = co_await ask_controller(context, *access, std::move(request));
+  auto response = co_await call_controller(context, *access, std::move(request));
   for (const DeletableTopic& topic : unknown) {
-    auto& answer = response.responses.emplace_back();
-    answer.name = topic.name;
-    answer.topic_id = topic.topic_id;
-    answer.error_code = topic.name ? ErrorCode::unknown_topic_or_partition : ErrorCode::unknown_topic_id;
-    answer.error_message = protocol::error_message(answer.error_code);
+    auto& topic_result = response.responses.emplace_back();
+    topic_result.name = topic.name;
+    topic_result.topic_id = topic.topic_id;
+    topic_result.error_code = topic.name ? ErrorCode::unknown_topic_or_partition : ErrorCode::unknown_topic_id;
+    topic_result.error_message = protocol::error_message(topic_result.error_code);
   }
   for (const DeletableTopic& topic : denied) {
-    auto& answer = response.responses.emplace_back();
-    answer.name = topic.name;
-    answer.topic_id = topic.topic_id;
-    answer.error_code = ErrorCode::topic_authorization_failed;
-    answer.error_message = protocol::error_message(ErrorCode::topic_authorization_failed);
+    auto& topic_result = response.responses.emplace_back();
+    topic_result.name = topic.name;
+    topic_result.topic_id = topic.topic_id;
+    topic_result.error_code = ErrorCode::topic_authorization_failed;
+    topic_result.error_message = protocol::error_message(ErrorCode::topic_authorization_failed);
     if (topic.name) continue;
     const metadata::Topic* found = image->find_topic(topic.topic_id);
-    if (gate.may<Operation::describe, ResourceType::topic>(found->name)) answer.name = found->name;
+    if (gate.may<Operation::describe, ResourceType::topic>(found->name)) topic_result.name = found->name;
   }
   co_return make_reply(context, response);
 }

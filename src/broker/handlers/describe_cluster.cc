@@ -11,12 +11,14 @@ namespace moldau::broker {
 runtime::task<Reply> handle_describe_cluster(RequestContext& context, Gate<ApiKey::describe_cluster> gate) {
   MOLDAU_DECODE(DescribeClusterRequest, request, context);
   const GatedAccess access(gate);
-  const auto asked = context.connection.role == ListenerRole::broker ? metadata::EndpointType::broker
-                                                                     : metadata::EndpointType::controller;
-  const int32_t active_controller =
-      asked == metadata::EndpointType::controller ? co_await context.broker.controller.active_controller_id() : -1;
-  co_return make_reply(context, metadata::answer_describe_cluster(
-                                    request, *context.image(), client_view(context, access), asked, active_controller));
+  const auto endpoint_type = context.connection.role == ListenerRole::broker ? metadata::EndpointType::broker
+                                                                             : metadata::EndpointType::controller;
+  const int32_t active_controller = endpoint_type == metadata::EndpointType::controller
+                                        ? co_await context.broker.controller.active_controller_id()
+                                        : -1;
+  co_return make_reply(context,
+                       metadata::make_describe_cluster_response(request, *context.image(), client_view(context, access),
+                                                                endpoint_type, active_controller));
 }
 
 }  // namespace moldau::broker

@@ -14,26 +14,26 @@ using security::ResourceType;
 runtime::task<Reply> handle_describe_groups(RequestContext& context, Gate<ApiKey::describe_groups> gate) {
   MOLDAU_DECODE(DescribeGroupsRequest, request, context);
   DescribeGroupsResponse response;
-  const auto refuse = [&response](const std::string& group_id, ErrorCode error) {
+  const auto reject = [&response](const std::string& group_id, ErrorCode error) {
     auto& group = response.groups.emplace_back();
     group.group_id = group_id;
     group.error_code = error;
   };
-  const auto sifted = gate.sift<Operation::describe>(request.groups, group_resource);
-  for (const std::string& group_id : sifted.denied) refuse(group_id, ErrorCode::group_authorization_failed);
-  const auto part_of = [](const std::vector<std::string>& ids) {
+  const auto filtered = gate.filter_authorized<Operation::describe>(request.groups, group_resource);
+  for (const std::string& group_id : filtered.denied) reject(group_id, ErrorCode::group_authorization_failed);
+  const auto make_request = [](const std::vector<std::string>& ids) {
     DescribeGroupsRequest part;
     part.groups = ids;
     return groups::Request(std::move(part));
   };
-  protocol::ResponseBudget budget(context.shard.descriptions);
-  auto parts =
-      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget), request.groups, part_of);
+  protocol::ResponseBudget budget(context.shard.describe_pool);
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+                                                                request.groups, make_request);
   for (auto& part : parts) {
-    if (part.answer)
-      std::ranges::move(std::get<DescribeGroupsResponse>(*part.answer).groups, std::back_inserter(response.groups));
+    if (part.response)
+      std::ranges::move(std::get<DescribeGroupsResponse>(*part.response).groups, std::back_inserter(response.groups));
     else
-      for (const std::string& group_id : part.groups) refuse(group_id, part.answer.error());
+      for (const std::string& group_id : part.groups) reject(group_id, part.response.error());
   }
   if (request.include_authorized_operations)
     for (auto& group : response.groups)

@@ -21,7 +21,7 @@ using runtime::task;
 
 namespace {
 
-struct Size {
+struct ReplicaSize {
   std::string directory;
   std::string topic;
   int32_t partition = 0;
@@ -30,25 +30,25 @@ struct Size {
   bool is_future = false;
 };
 
-Size size_of(const storage::Log& log) {
+ReplicaSize size_of(const storage::Log& log) {
   return {.directory = log.log_dir(),
           .topic = log.topic(),
           .partition = log.partition(),
           .bytes = static_cast<int64_t>(log.size_bytes())};
 }
 
-std::vector<Size> measure(const ReplicaShard& shard, const DescribeLogDirsRequest& request) {
-  std::vector<Size> sizes;
-  std::set<std::pair<std::string_view, int32_t>> asked;
+std::vector<ReplicaSize> collect_replica_sizes(const ReplicaShard& shard, const DescribeLogDirsRequest& request) {
+  std::vector<ReplicaSize> sizes;
+  std::set<std::pair<std::string_view, int32_t>> requested;
   if (request.topics)
     for (const auto& topic : *request.topics)
-      for (const int32_t index : topic.partitions) asked.emplace(topic.topic, index);
+      for (const int32_t index : topic.partitions) requested.emplace(topic.topic, index);
   for (const auto& [key, partition] : shard.partitions) {
-    if (request.topics && !asked.contains({partition->topic(), partition->index()})) continue;
+    if (request.topics && !requested.contains({partition->topic(), partition->index()})) continue;
     sizes.push_back(size_of(partition->log()));
     const auto future = shard.futures.find(key);
     if (future == shard.futures.end()) continue;
-    Size size = size_of(*future->second);
+    ReplicaSize size = size_of(*future->second);
     size.lag = partition->log().log_end_offset() - future->second->log_end_offset();
     size.is_future = true;
     sizes.push_back(std::move(size));
@@ -61,16 +61,16 @@ std::vector<Size> measure(const ReplicaShard& shard, const DescribeLogDirsReques
 task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::describe_log_dirs> gate) {
   MOLDAU_DECODE(DescribeLogDirsRequest, request, context);
   if (!gate.may_on_cluster<security::Operation::describe>()) {
-    DescribeLogDirsResponse refused;
-    if (context.version >= 3) refused.error_code = ErrorCode::cluster_authorization_failed;
-    co_return make_reply(context, refused);
+    DescribeLogDirsResponse error_response;
+    if (context.version >= 3) error_response.error_code = ErrorCode::cluster_authorization_failed;
+    co_return make_reply(context, error_response);
   }
   replicas::Replicas& replicas = context.broker.replicas;
-  const std::vector<std::vector<Size>> of_shard =
-      co_await replicas.shards.on_all([&request](const ReplicaShard& shard) { return measure(shard, request); });
-  std::map<std::string, std::map<std::string, std::map<int32_t, Size>>> sizes;
-  for (const auto& part : of_shard)
-    for (const Size& size : part) sizes[size.directory][size.topic][size.partition] = size;
+  const std::vector<std::vector<ReplicaSize>> per_shard = co_await replicas.shards.on_all(
+      [&request](const ReplicaShard& shard) { return collect_replica_sizes(shard, request); });
+  std::map<std::string, std::map<std::string, std::map<int32_t, ReplicaSize>>> sizes;
+  for (const auto& part : per_shard)
+    for (const ReplicaSize& size : part) sizes[size.directory][size.topic][size.partition] = size;
 
   DescribeLogDirsResponse response;
   for (const auto& directory : replicas.directories->directories()) {
@@ -82,10 +82,10 @@ task<Reply> handle_describe_log_dirs(RequestContext& context, Gate<ApiKey::descr
       continue;
     }
     for (const auto& [topic, partitions] : sizes[directory->path()]) {
-      auto& topic_answer = result.topics.emplace_back();
-      topic_answer.name = topic;
+      auto& topic_response = result.topics.emplace_back();
+      topic_response.name = topic;
       for (const auto& [partition, size] : partitions) {
-        auto& entry = topic_answer.partitions.emplace_back();
+        auto& entry = topic_response.partitions.emplace_back();
         entry.partition_index = partition;
         entry.partition_size = size.bytes;
         entry.offset_lag = size.lag;

@@ -23,29 +23,29 @@ using security::Operation;
 
 using ProducersResult = DescribeProducersResponse::PartitionResponse;
 
-static void refuse(ProducersResult& answer, ErrorCode error) {
-  answer.error_code = error;
-  answer.error_message = std::string(protocol::error_message(error));
+static void reject(ProducersResult& partition_result, ErrorCode error) {
+  partition_result.error_code = error;
+  partition_result.error_message = std::string(protocol::error_message(error));
 }
 
-static void describe_in_flight(const share::SharePartition& records, ProducersResult& answer) {
-  constexpr size_t most_ranges = 100;
+static void describe_in_flight(const share::SharePartition& records, ProducersResult& partition_result) {
+  constexpr size_t max_ranges = 100;
   const int64_t now_ms = runtime::Shard::current().now_us() / 1000;
-  answer.in_flight_count = records.in_flight();
-  answer.waiting_for_key_count = records.waiting_for_key();
-  for (share::InFlightRange& range : records.in_flight_ranges(most_ranges))
-    answer.in_flight_ranges.push_back({.first_offset = range.first_offset,
-                                       .last_offset = range.last_offset,
-                                       .delivery_state = static_cast<int8_t>(range.state),
-                                       .delivery_count = range.delivery_count,
-                                       .member_id = std::move(range.member),
-                                       .remaining_ms = std::max<int64_t>(range.until_ms - now_ms, 0)});
+  partition_result.in_flight_count = records.in_flight();
+  partition_result.waiting_for_key_count = records.waiting_for_key();
+  for (share::InFlightRange& range : records.in_flight_ranges(max_ranges))
+    partition_result.in_flight_ranges.push_back({.first_offset = range.first_offset,
+                                                 .last_offset = range.last_offset,
+                                                 .delivery_state = static_cast<int8_t>(range.state),
+                                                 .delivery_count = range.delivery_count,
+                                                 .member_id = std::move(range.member),
+                                                 .remaining_ms = std::max<int64_t>(range.until_ms - now_ms, 0)});
 }
 
-static void describe(Partition& partition, ProducersResult& answer) {
-  answer.active_producers.reserve(partition.log().producers().producer_count());
+static void describe(Partition& partition, ProducersResult& partition_result) {
+  partition_result.active_producers.reserve(partition.log().producers().producer_count());
   for (const storage::ActiveProducer& producer : partition.log().active_producers()) {
-    auto& entry = answer.active_producers.emplace_back();
+    auto& entry = partition_result.active_producers.emplace_back();
     entry.producer_id = producer.producer_id.value();
     entry.producer_epoch = producer.epoch.value();
     entry.last_sequence = producer.last_sequence;
@@ -58,33 +58,34 @@ static void describe(Partition& partition, ProducersResult& answer) {
 task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::describe_producers> gate) {
   MOLDAU_DECODE(DescribeProducersRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
-  Repeats<std::pair<std::string_view, int32_t>> repeats;
+  DuplicateLimiter<std::pair<std::string_view, int32_t>> limiter;
   for (auto& topic : request.topics)
-    repeats.drop_from(topic.partition_indexes,
+    limiter.drop_from(topic.partition_indexes,
                       [&topic](int32_t index) { return std::pair(std::string_view(topic.name), index); });
   DescribeProducersResponse response;
   response.topics.resize(request.topics.size());
   const std::string& group = request.share_group_id;
   const bool describes_group = !group.empty() && gate.may<Operation::describe, security::ResourceType::group>(group);
-  protocol::ResponseBudget budget(context.shard.descriptions);
-  const auto describe_all = [&](Partition& partition, ProducersResult& answer) {
+  protocol::ResponseBudget budget(context.shard.describe_pool);
+  const auto describe_all = [&](Partition& partition, ProducersResult& partition_result) {
     if (request.describes_schedules) {
-      answer.schedule.is_known = partition.log().config().is_schedule;
-      if (const auto schedule = context.broker.schedules.find(partition)) answer.schedule = schedule->status();
+      partition_result.schedule.is_known = partition.log().config().is_schedule;
+      if (const auto schedule = context.broker.schedules.find(partition))
+        partition_result.schedule = schedule->status();
       return runtime::ready();
     }
     if (describes_group)
-      if (const auto* records = context.broker.share_readers.records_of(group, partition))
-        describe_in_flight(*records, answer);
-    const ErrorCode excess =
-        budget.take_part(protocol::allocated_bytes(answer) +
-                         partition.log().producers().producer_count() * sizeof answer.active_producers[0]);
-    if (excess == ErrorCode::none)
-      describe(partition, answer);
+      if (const auto* records = context.broker.share_readers.find_share_partition(group, partition))
+        describe_in_flight(*records, partition_result);
+    const ErrorCode budget_error =
+        budget.reserve_part(protocol::allocated_bytes(partition_result) +
+                            partition.log().producers().producer_count() * sizeof partition_result.active_producers[0]);
+    if (budget_error == ErrorCode::none)
+      describe(partition, partition_result);
     else
-      answer = {.partition_index = answer.partition_index,
-                .error_code = excess,
-                .error_message = protocol::ResponseBudget::explain(excess)};
+      partition_result = {.partition_index = partition_result.partition_index,
+                          .error_code = budget_error,
+                          .error_message = protocol::ResponseBudget::explain(budget_error)};
     return runtime::ready();
   };
   std::vector<PartitionCall> calls;
@@ -98,23 +99,23 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
                                           : resolve_topic<Operation::read>(gate, *image, request.topics[i].name);
     for (size_t j = 0; j < request.topics[i].partition_indexes.size(); ++j) {
       const int32_t index = request.topics[i].partition_indexes[j];
-      ProducersResult& answer = response.topics[i].partitions[j];
-      answer.partition_index = index;
+      ProducersResult& partition_result = response.topics[i].partitions[j];
+      partition_result.partition_index = index;
       if (!topic) {
-        refuse(answer, topic.error());
-        if (bad_name) answer.error_message = *bad_name;
+        reject(partition_result, topic.error());
+        if (bad_name) partition_result.error_message = *bad_name;
         continue;
       }
       if (!topic->has(index)) {
-        refuse(answer, ErrorCode::unknown_topic_or_partition);
+        reject(partition_result, ErrorCode::unknown_topic_or_partition);
         continue;
       }
-      calls.push_back(
-          {.access = topic->access,
-           .key = {topic->topic->id, index},
-           .run = [&describe_all, &answer](Partition& partition) { return describe_all(partition, answer); },
-           .reject = [&answer](ErrorCode error) { refuse(answer, error); },
-           .takes_any_replica = group.empty() && !request.describes_schedules});  // leader-only state
+      calls.push_back({.access = topic->access,
+                       .key = {topic->topic->id, index},
+                       .run = [&describe_all, &partition_result](
+                                  Partition& partition) { return describe_all(partition, partition_result); },
+                       .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
+                       .accepts_any_replica = group.empty() && !request.describes_schedules});  // leader-only state
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -9,13 +9,13 @@ runtime::task<Reply> handle_describe_quorum(RequestContext& context, Gate<ApiKey
   MOLDAU_DECODE(DescribeQuorumRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::describe>();
   if (!access) {
-    protocol::DescribeQuorumResponse refused;
-    refused.error_code = protocol::ErrorCode::cluster_authorization_failed;
+    protocol::DescribeQuorumResponse error_response;
+    error_response.error_code = protocol::ErrorCode::cluster_authorization_failed;
     if (context.version >= 2)
-      refused.error_message = protocol::error_message(protocol::ErrorCode::cluster_authorization_failed);
-    co_return make_reply(context, refused);
+      error_response.error_message = protocol::error_message(protocol::ErrorCode::cluster_authorization_failed);
+    co_return make_reply(context, error_response);
   }
-  co_return make_reply(context, co_await context.broker.controller.ask(*access, std::move(request)));
+  co_return make_reply(context, co_await context.broker.controller.send(*access, std::move(request)));
 }
 
 }  // namespace moldau::broker

@@ -13,8 +13,8 @@ runtime::task<Reply> handle_describe_topic_partitions(RequestContext& context,
   MOLDAU_DECODE(DescribeTopicPartitionsRequest, request, context);
   const int32_t limit = context.broker.config.network.max_request_partition_size_limit;
   const GatedAccess access(gate);
-  co_return make_reply(context, metadata::answer_describe_topic_partitions(request, *context.image(),
-                                                                           client_view(context, access), limit));
+  co_return make_reply(context, metadata::make_describe_topic_partitions_response(request, *context.image(),
+                                                                                  client_view(context, access), limit));
 }
 
 }  // namespace moldau::broker

@@ -24,8 +24,8 @@ using transactions::TransactionState;
 task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::describe_transactions> gate) {
   MOLDAU_DECODE(DescribeTransactionsRequest, request, context);
   protocol::DescribeTransactionsResponse response;
-  Repeats<std::string>().drop_from(request.transactional_ids, std::identity());
-  protocol::ResponseBudget budget(context.shard.descriptions);
+  DuplicateLimiter<std::string>().drop_from(request.transactional_ids, std::identity());
+  protocol::ResponseBudget budget(context.shard.describe_pool);
   for (const std::string& id : request.transactional_ids) {
     if (context.shard.shard.is_turn_long()) co_await runtime::yield();
     auto& state = response.transaction_states.emplace_back();
@@ -35,24 +35,26 @@ task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::d
       state.error_code = access ? ErrorCode::invalid_request : ErrorCode::transactional_id_authorization_failed;
       continue;
     }
-    const auto answer = co_await context.broker.transactions.ask(*access, id, transactions::Describe{id});
-    const auto described =
-        answer ? std::get<transactions::Described>(*answer) : transactions::Described{.error = answer.error()};
-    state.error_code = described.error;
-    if (described.error != ErrorCode::none) continue;
-    const Transaction& transaction = described.transaction;
+    const auto outcome = co_await context.broker.transactions.submit(*access, id, transactions::Describe{id});
+    const auto description = outcome ? std::get<transactions::DescribeResult>(*outcome)
+                                     : transactions::DescribeResult{.error = outcome.error()};
+    state.error_code = description.error;
+    if (description.error != ErrorCode::none) continue;
+    const Transaction& transaction = description.transaction;
     state.transaction_state = name_of(transaction.state);
     state.transaction_timeout_ms = transaction.timeout_ms;
     state.transaction_start_time_ms = transaction.start_ms;
     state.producer_id = transaction.producer.id.value();
     state.producer_epoch = transaction.producer.epoch.value();
-    for (const transactions::TopicPartition& one : transaction.partitions) {
-      if (!gate.may<Operation::describe, ResourceType::topic>(one.topic, false)) continue;
-      if (state.topics.empty() || state.topics.back().topic != one.topic) state.topics.emplace_back().topic = one.topic;
-      state.topics.back().partitions.push_back(one.partition);
+    for (const transactions::TopicPartition& entry : transaction.partitions) {
+      if (!gate.may<Operation::describe, ResourceType::topic>(entry.topic, false)) continue;
+      if (state.topics.empty() || state.topics.back().topic != entry.topic)
+        state.topics.emplace_back().topic = entry.topic;
+      state.topics.back().partitions.push_back(entry.partition);
     }
-    if (const ErrorCode excess = budget.take_part(protocol::memory_bytes(state)); excess != ErrorCode::none)
-      state = {.error_code = excess, .transactional_id = id};
+    if (const ErrorCode budget_error = budget.reserve_part(protocol::memory_bytes(state));
+        budget_error != ErrorCode::none)
+      state = {.error_code = budget_error, .transactional_id = id};
   }
   co_return make_reply(context, response);
 }
@@ -77,16 +79,16 @@ struct TransactionListing {
   const protocol::ListTransactionsRequest& request;  // with sorted filters
   protocol::ListTransactionsResponse& response;
   const int64_t now_ms = context.broker.replicas.environment.wall_clock_ms();
-  protocol::ResponseBudget budget{context.shard.descriptions};
+  protocol::ResponseBudget budget{context.shard.describe_pool};
 
-  [[nodiscard]] bool is_wanted(const ListedTransaction& one) const {
+  [[nodiscard]] bool matches_filters(const ListedTransaction& entry) const {
     const auto contains = [](const auto& filters, const auto& value) {
       return filters.empty() || std::binary_search(filters.begin(), filters.end(), value);
     };
-    return contains(request.state_filters, name_of(one.state)) &&
-           contains(request.producer_id_filters, one.producer_id.value()) &&
-           (request.duration_filter < 0 || now_ms - one.start_ms > request.duration_filter) &&
-           gate.may<Operation::describe, ResourceType::transactional_id>(one.transactional_id, false);
+    return contains(request.state_filters, name_of(entry.state)) &&
+           contains(request.producer_id_filters, entry.producer_id.value()) &&
+           (request.duration_filter < 0 || now_ms - entry.start_ms > request.duration_filter) &&
+           gate.may<Operation::describe, ResourceType::transactional_id>(entry.transactional_id, false);
   }
 
   // False if the pattern is invalid.
@@ -96,23 +98,23 @@ struct TransactionListing {
     const auto ids = co_await match_names(context, *request.transactional_id_pattern,
                                           [&] { return next == page.end() ? nullptr : &(next++)->transactional_id; });
     if (!ids) co_return false;
-    std::erase_if(page, [&](const auto& one) { return !std::ranges::binary_search(*ids, one.transactional_id); });
+    std::erase_if(page, [&](const auto& entry) { return !std::ranges::binary_search(*ids, entry.transactional_id); });
     co_return true;
   }
 
-  task<NextPage> take(transactions::Response listed) {
-    auto& page = std::get<transactions::Listed>(listed);
+  task<NextPage> add_page(transactions::Response page_response) {
+    auto& page = std::get<transactions::ListResult>(page_response);
     if (page.error != ErrorCode::none) co_return fail(page.error);
     if (page.transactions.empty()) co_return std::nullopt;
     const transactions::List next{page.transactions.back().transactional_id};
-    std::erase_if(page.transactions, [this](const auto& one) { return !is_wanted(one); });
+    std::erase_if(page.transactions, [this](const auto& entry) { return !matches_filters(entry); });
     if (!co_await keep_matching(page.transactions)) co_return fail(ErrorCode::invalid_regular_expression);
-    for (ListedTransaction& one : page.transactions) {
-      response.transaction_states.push_back({.transactional_id = std::move(one.transactional_id),
-                                             .producer_id = one.producer_id.value(),
-                                             .transaction_state = std::string(name_of(one.state))});
-      const ErrorCode excess = budget.take_entry(protocol::memory_bytes(response.transaction_states.back()));
-      if (excess != ErrorCode::none) co_return fail(excess);
+    for (ListedTransaction& entry : page.transactions) {
+      response.transaction_states.push_back({.transactional_id = std::move(entry.transactional_id),
+                                             .producer_id = entry.producer_id.value(),
+                                             .transaction_state = std::string(name_of(entry.state))});
+      const ErrorCode budget_error = budget.reserve_entry(protocol::memory_bytes(response.transaction_states.back()));
+      if (budget_error != ErrorCode::none) co_return fail(budget_error);
     }
     co_return next;
   }
@@ -131,7 +133,7 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
   std::vector<ListedTransaction> none;
   if (co_await listing.keep_matching(none))
     response.error_code =
-        co_await context.broker.transactions.list(std::bind_front(&TransactionListing::take, &listing));
+        co_await context.broker.transactions.list(std::bind_front(&TransactionListing::add_page, &listing));
   else
     response.error_code = ErrorCode::invalid_regular_expression;
   if (response.error_code != ErrorCode::none) response.transaction_states.clear();

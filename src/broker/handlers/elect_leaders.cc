@@ -6,7 +6,7 @@
 
 namespace moldau::broker {
 
-static protocol::ElectLeadersResponse refuse_elections(const protocol::ElectLeadersRequest& request) {
+static protocol::ElectLeadersResponse reject_elections(const protocol::ElectLeadersRequest& request) {
   protocol::ElectLeadersResponse response;
   response.error_code = protocol::ErrorCode::cluster_authorization_failed;
   if (!request.topic_partitions) return response;
@@ -24,8 +24,8 @@ static protocol::ElectLeadersResponse refuse_elections(const protocol::ElectLead
 runtime::task<Reply> handle_elect_leaders(RequestContext& context, Gate<ApiKey::elect_leaders> gate) {
   MOLDAU_DECODE(ElectLeadersRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::alter>();
-  if (!access) co_return make_reply(context, refuse_elections(request));
-  co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
+  if (!access) co_return make_reply(context, reject_elections(request));
+  co_return make_reply(context, co_await call_controller(context, *access, std::move(request)));
 }
 
 }  // namespace moldau::broker

@@ -10,15 +10,15 @@ using runtime::task;
 template <class Request, class Response, ApiKey key>
 static task<Reply> serve_voter(RequestContext& context, Gate<key> gate) {
   auto request = decode_request<Request>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+  if (!request) co_return reject_malformed(context, request.error());
   const auto access = gate.template may_on_cluster<security::Operation::cluster_action>();
   if (!access) {
-    Response refused;
-    refused.error_code = protocol::ErrorCode::cluster_authorization_failed;
-    co_return make_reply(context, refused);
+    Response error_response;
+    error_response.error_code = protocol::ErrorCode::cluster_authorization_failed;
+    co_return make_reply(context, error_response);
   }
-  co_return make_reply(context, co_await context.broker.controller.ask_voter(*access, std::move(*request),
-                                                                             context.connection.listener_name));
+  co_return make_reply(context, co_await context.broker.controller.send_to_voter(*access, std::move(*request),
+                                                                                 context.connection.listener_name));
 }
 
 task<Reply> handle_vote(RequestContext& context, Gate<ApiKey::vote> gate) {

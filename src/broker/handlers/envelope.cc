@@ -23,8 +23,9 @@ std::optional<security::Principal> read_principal(const std::optional<Bytes>& by
   if (reader.failed() || !protocol::DefaultPrincipalData::valid_versions.contains(version)) return std::nullopt;
   auto read = protocol::decode<protocol::DefaultPrincipalData>(reader, version);
   if (!read) return std::nullopt;
-  return security::Principal{
-      .type = std::move(read->type), .name = std::move(read->name), .is_by_token = read->token_authenticated};
+  return security::Principal{.type = std::move(read->type),
+                             .name = std::move(read->name),
+                             .is_token_authenticated = read->token_authenticated};
 }
 
 // An IPv4 or IPv6 address; null if it is neither.
@@ -65,12 +66,12 @@ runtime::task<Reply> handle_envelope(RequestContext& context, Gate<ApiKey::envel
   client.peer = {std::move(*host), 0};
   client.sasl = nullptr;  // the SASL session belongs to the forwarding broker
   client.is_forwarded = true;
-  client.needs_another_controller = false;
+  client.got_not_controller = false;
   const auto bytes = std::make_shared<Bytes>(std::move(request.request_data));
   const Reply reply = co_await serve_request(context.broker, context.shard, client, *bytes, bytes);
-  if (client.needs_another_controller)
+  if (client.got_not_controller)
     response.error_code = ErrorCode::not_controller;  // the broker retries on the active controller
-  else if (reply.refusal)
+  else if (reply.rejection)
     response.error_code = ErrorCode::unsupported_version;  // the broker then closes the client's connection
   else
     response.response_data = Bytes(reply.frame.begin() + sizeof(int32_t), reply.frame.end());

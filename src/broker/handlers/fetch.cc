@@ -28,7 +28,7 @@ constexpr int16_t first_fetch_version_with_leaders = 16;
 bool is_satisfied(const std::vector<FetchedPartition>& read, int32_t min_bytes) {
   uint64_t total_bytes = 0;
   for (const FetchedPartition& partition : read) {
-    if (partition.ends_wait) return true;
+    if (partition.completes_fetch) return true;
     total_bytes += partition.size_bytes;
   }
   return min_bytes <= 0 || total_bytes >= static_cast<uint64_t>(min_bytes);
@@ -41,27 +41,26 @@ struct LastRead {
 };
 
 // Builds the response, grouped by topic in queue order.
-FetchResponse make_response(const FetchContext& fetch, LastRead& read, const FetchTerms& terms) {
+FetchResponse make_response(const FetchContext& fetch, LastRead& read, const FetchOptions& options) {
   FetchResponse response;
   response.session_id = fetch.session->id;
   const auto add = [&](FetchItem& item, FetchedPartition& result) {
-    if (!fetch.include(item, result.answer, result.size_bytes > 0)) return;
+    if (!fetch.include(item, result.data, result.size_bytes > 0)) return;
     auto& topics = response.responses;
     if (topics.empty() || topics.back().topic_id != item.topic_id || topics.back().topic != item.topic) {
       topics.emplace_back().topic = item.topic;
       topics.back().topic_id = item.topic_id;
     }
-    result.answer.records = result.file != nullptr
-                                ? protocol::Records::deferred(static_cast<uint32_t>(result.size_bytes))
-                                : protocol::Records(ByteView(result.bytes));
-    topics.back().partitions.push_back(std::move(result.answer));
+    result.data.records = result.file != nullptr ? protocol::Records::deferred(static_cast<uint32_t>(result.size_bytes))
+                                                 : protocol::Records(ByteView(result.bytes));
+    topics.back().partitions.push_back(std::move(result.data));
   };
   size_t next = 0;
   for (FetchItem* item : fetch.session->queue.items()) {
     if (next < read.items.size() && read.items[next] == item) {
       add(*item, read.results[next++]);
     } else {
-      FetchedPartition result = idle_result(*item, terms.read_committed);
+      FetchedPartition result = idle_result(*item, options.read_committed);
       add(*item, result);
     }
   }
@@ -93,7 +92,7 @@ Reply make_fetch_reply(const RequestContext& context, const FetchResponse& respo
 }
 
 // Most consumers spend most of their time long polling, so minimize the memory that a parked fetch holds.
-void keep_only_items(RequestContext& context, FetchRequest& request, const FetchContext& fetch) {
+void shrink_parked_fetch(RequestContext& context, FetchRequest& request, const FetchContext& fetch) {
   constexpr size_t watch_bytes = sizeof(ItemWatch) + 48;  // with its control block and the pointers to it
   request.topics = decltype(request.topics)();
   request.forgotten_topics_data = decltype(request.forgotten_topics_data)();
@@ -105,13 +104,13 @@ void keep_only_items(RequestContext& context, FetchRequest& request, const Fetch
 }
 
 // Rejects every partition for a client that claims to be a follower but lacks CLUSTER_ACTION.
-Reply refuse_follower(const RequestContext& context, const FetchContext& fetch) {
-  LastRead refused{.items = fetch.unread({.version = -1}, false)};
-  for (const FetchItem* item : refused.items) {
-    refused.results.emplace_back().answer.partition_index = item->partition;
-    refuse(refused.results.back(), ErrorCode::topic_authorization_failed);
+Reply reject_follower(const RequestContext& context, const FetchContext& fetch) {
+  LastRead denied{.items = fetch.unread({.version = -1}, false)};
+  for (const FetchItem* item : denied.items) {
+    denied.results.emplace_back().data.partition_index = item->partition;
+    reject(denied.results.back(), ErrorCode::topic_authorization_failed);
   }
-  return make_reply(context, make_response(fetch, refused, {}));
+  return make_reply(context, make_response(fetch, denied, {}));
 }
 
 // A leader that has lost contact with the controller relies on follower fetches to confirm its leadership, and must
@@ -120,16 +119,16 @@ Reply refuse_follower(const RequestContext& context, const FetchContext& fetch) 
 int64_t leadership_check(const RequestContext& context) {
   const int64_t session_us = int64_t{context.broker.config.quorum.broker_session_timeout_ms} * 1000;
   const int64_t now_us = context.shard.shard.now_us();
-  const bool is_current = context.broker.replicas.current_since_us >= now_us - session_us / 3;
+  const bool is_current = context.broker.replicas.metadata_caught_up_us >= now_us - session_us / 3;
   return is_current || MOLDAU_MUTANT("idle-leadership-not-checked") ? 0
                                                                     : now_us / std::max<int64_t>(session_us / 32, 1);
 }
 
-ReadConditions conditions_of(const RequestContext& context, const FetchTerms& terms) {
-  return {.version = terms.version,
-          .read_committed = terms.read_committed,
-          .follower = terms.follower,
-          .rack_hash = std::hash<std::string>()(terms.rack),
+ReadConditions conditions_of(const RequestContext& context, const FetchOptions& options) {
+  return {.version = options.version,
+          .read_committed = options.read_committed,
+          .follower = options.follower,
+          .rack_hash = std::hash<std::string>()(options.rack),
           .acl_version = context.shard.acl_version,
           .leadership_check = leadership_check(context)};
 }
@@ -143,23 +142,23 @@ task<void> wait_for_change(RequestContext& context, const FetchContext& fetch, i
   context.connection.waiting_fetch = watch;
   connection.on_close(watch.get(), [waiter = watch.get()] { waiter->fire(); });
   co_await watch->wait_until(deadline_us);
-  watch->abandon();
+  watch->cancel();
   if (!connection.closed()) connection.remove(watch.get());
   co_await runtime::yield();  // include later appends and commits of this turn in the response
 }
 
 // The client exceeded its fetch quota. It gets an empty response, and its session stays valid (KIP-219).
-Reply make_pausing_reply(RequestContext& context, int32_t session_id, int64_t pause_ms) {
+Reply make_throttled_reply(RequestContext& context, int32_t session_id, int64_t throttle_ms) {
   FetchResponse response;
   response.session_id = session_id;
-  response.throttle_time_ms = pause_client(context, quotas::consumer_byte_rate, pause_ms);
+  response.throttle_time_ms = throttle_client(context, quotas::consumer_byte_rate, throttle_ms);
   return make_reply(context, response);
 }
 
 // Whether a fetch with a replica id really comes from that broker. Without an authorizer, any client can claim to be a
 // follower, and must not bypass quotas that way. Only brokers know their broker epochs, which they send since
 // metadata.version 3.5-IV1 (KIP-903).
-bool is_by_broker(const RequestContext& context, int32_t replica_id, int64_t broker_epoch) {
+bool is_fetch_from_broker(const RequestContext& context, int32_t replica_id, int64_t broker_epoch) {
   constexpr int16_t first_level_with_epochs = 10;
   if (context.connection.listener_name != context.broker.config.network.inter_broker_listener_name) return false;
   const metadata::MetadataImagePtr image = context.image();
@@ -176,37 +175,39 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   runtime::Shard& shard = context.shard.shard;
   const int32_t replica_id = std::max(request.replica_id, request.replica_state.replica_id);
   const bool is_follower = replica_id >= 0;
-  if (is_follower && is_by_broker(context, replica_id, request.replica_state.replica_epoch)) context.payer = nullptr;
-  const int64_t pause_ms = context.payer == nullptr ? 0 : context.payer->fetch.wait_ms(shard.now_us());
+  if (is_follower && is_fetch_from_broker(context, replica_id, request.replica_state.replica_epoch))
+    context.metered_client = nullptr;
+  const int64_t throttle_ms =
+      context.metered_client == nullptr ? 0 : context.metered_client->fetch.wait_ms(shard.now_us());
   // Do not create a session for a throttled full fetch: the client ignores the session id of an empty response.
-  if (pause_ms > 0 && request.session_epoch <= 0) co_return make_pausing_reply(context, 0, pause_ms);
+  if (throttle_ms > 0 && request.session_epoch <= 0) co_return make_throttled_reply(context, 0, throttle_ms);
   FetchContext fetch =
       context.shard.fetch_sessions.open(request, context.version, shard.now_us(), context.connection.principal.name);
   if (fetch.error != ErrorCode::none) {
-    FetchResponse refused;
-    refused.error_code = fetch.error;
-    refused.session_id = 0;
-    co_return make_reply(context, refused);
+    FetchResponse error_response;
+    error_response.error_code = fetch.error;
+    error_response.session_id = 0;
+    co_return make_reply(context, error_response);
   }
-  if (pause_ms > 0) co_return make_pausing_reply(context, fetch.session->id, pause_ms);
-  if (is_follower && !gate.may_on_cluster<Operation::cluster_action>()) co_return refuse_follower(context, fetch);
-  FetchTerms terms{.version = context.version,
-                   .read_committed = request.isolation_level == 1,
-                   .is_debugging = request.replica_id == replicas::debugging_consumer_id ||
-                                   request.replica_state.replica_id == replicas::debugging_consumer_id,
-                   .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes),
-                   .max_files = context.shard.max_fetched_files};
+  if (throttle_ms > 0) co_return make_throttled_reply(context, fetch.session->id, throttle_ms);
+  if (is_follower && !gate.may_on_cluster<Operation::cluster_action>()) co_return reject_follower(context, fetch);
+  FetchOptions options{.version = context.version,
+                       .read_committed = request.isolation_level == 1,
+                       .is_debugging = request.replica_id == replicas::debugging_consumer_id ||
+                                       request.replica_state.replica_id == replicas::debugging_consumer_id,
+                       .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes),
+                       .max_files = context.shard.max_fetched_files};
   if (is_follower) {
-    terms.follower = {replica_id, request.replica_state.replica_epoch};
+    options.follower = {replica_id, request.replica_state.replica_epoch};
     ++context.connection.follower_fetches;  // see ReplicaFetcher::interrupt
     if (const auto earlier = context.connection.waiting_fetch.lock()) earlier->fire();
   } else if (context.broker.config.replication.selects_by_rack) {
-    terms.rack = request.rack_id;
-    terms.listener = context.connection.listener_name;
+    options.rack = request.rack_id;
+    options.listener = context.connection.listener_name;
   }
-  if (context.payer != nullptr) {
-    terms.payer = context.payer;
-    terms.max_bytes = std::min(terms.max_bytes, context.payer->max_fetch_bytes());
+  if (context.metered_client != nullptr) {
+    options.metered_client = context.metered_client;
+    options.max_bytes = std::min(options.max_bytes, context.metered_client->max_fetch_bytes());
   }
   int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
   // Do not return records that arrive after the SASL session expires.
@@ -217,25 +218,26 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   while (true) {
     const metadata::MetadataImagePtr image = context.image();
     const bool may_wait = shard.now_us() < deadline_us && !fetch.is_empty() && !context.connection.watch->closed();
-    read.items = fetch.unread(conditions_of(context, terms), may_wait);
+    read.items = fetch.unread(conditions_of(context, options), may_wait);
     context.shard.partition_reads.add(read.items.size());
     if (!read.items.empty())
-      read.results = co_await read_partitions(context.broker.replicas, read.items, *image, gate, terms);
+      read.results = co_await read_partitions(context.broker.replicas, read.items, *image, gate, options);
     const bool is_interrupted = context.connection.follower_fetches != follower_fetches;
     if (!may_wait || is_interrupted || is_satisfied(read.results, request.min_bytes)) break;
     read = {};
-    keep_only_items(context, request, fetch);
+    shrink_parked_fetch(context, request, fetch);
     co_await wait_for_change(context, fetch, deadline_us);
   }
   uint64_t total_bytes = 0;
   for (const FetchedPartition& partition : read.results) {
     if (partition.size_bytes == 0) continue;
     total_bytes += partition.size_bytes;
-    context.shard.count_fetched({partition.topic_id, partition.answer.partition_index}, partition.size_bytes);
+    context.shard.count_fetched({partition.topic_id, partition.data.partition_index}, partition.size_bytes);
   }
   // If this exceeds the quota, the next request is throttled.
-  if (context.payer != nullptr) context.payer->fetch.take(static_cast<double>(total_bytes), shard.now_us());
-  FetchResponse response = make_response(fetch, read, terms);
+  if (context.metered_client != nullptr)
+    context.metered_client->fetch.charge(static_cast<double>(total_bytes), shard.now_us());
+  FetchResponse response = make_response(fetch, read, options);
   add_leader_hints(context, response);
   co_return make_fetch_reply(context, response, read.results);
 }

@@ -15,21 +15,21 @@ namespace {
 constexpr int16_t first_fetch_version_with_error = 13;
 
 // Before version 13, clients check only the partition-level errors.
-FetchResponse refuse_follower_of_log(const FetchRequest& request, int16_t version) {
-  FetchResponse refused;
-  refused.error_code = ErrorCode::cluster_authorization_failed;
-  if (version >= first_fetch_version_with_error) return refused;
+FetchResponse reject_metadata_fetch(const FetchRequest& request, int16_t version) {
+  FetchResponse error_response;
+  error_response.error_code = ErrorCode::cluster_authorization_failed;
+  if (version >= first_fetch_version_with_error) return error_response;
   for (const auto& topic : request.topics) {
-    auto& answer = refused.responses.emplace_back();
-    answer.topic = topic.topic;
+    auto& topic_response = error_response.responses.emplace_back();
+    topic_response.topic = topic.topic;
     for (const auto& partition : topic.partitions) {
-      auto& entry = answer.partitions.emplace_back();
+      auto& entry = topic_response.partitions.emplace_back();
       entry.partition_index = partition.partition;
-      entry.error_code = refused.error_code;
+      entry.error_code = error_response.error_code;
       entry.high_watermark = -1;
     }
   }
-  return refused;
+  return error_response;
 }
 
 template <class Response>
@@ -48,20 +48,20 @@ Reply make_file_reply(const RequestContext& context, quorum::FileResponse<Respon
 task<Reply> handle_fetch_metadata_log(RequestContext& context, Gate<ApiKey::fetch> gate) {
   MOLDAU_DECODE(FetchRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::cluster_action>();
-  if (!access) co_return make_reply(context, refuse_follower_of_log(request, context.version));
-  context.payer = nullptr;
+  if (!access) co_return make_reply(context, reject_metadata_fetch(request, context.version));
+  context.metered_client = nullptr;
 
   quorum::ControllerChannel& controller = context.broker.controller;
   const std::shared_ptr<ConnectionWatch> connection = context.connection.watch;
-  const auto is_gone = std::make_shared<std::atomic<bool>>(connection->closed());
-  if (!*is_gone)
-    connection->on_close(is_gone.get(), [&controller, is_gone] {
-      *is_gone = true;
+  const auto is_disconnected = std::make_shared<std::atomic<bool>>(connection->closed());
+  if (!*is_disconnected)
+    connection->on_close(is_disconnected.get(), [&controller, is_disconnected] {
+      *is_disconnected = true;
       controller.wake_fetches();
     });
-  quorum::FetchCaller caller{context.version, context.connection.listener_name, is_gone};
+  quorum::FetchCaller caller{context.version, context.connection.listener_name, is_disconnected};
   auto fetched = co_await controller.fetch(*access, std::move(request), std::move(caller));
-  connection->remove(is_gone.get());
+  connection->remove(is_disconnected.get());
   co_return make_file_reply(context, std::move(fetched));
 }
 
@@ -69,9 +69,9 @@ task<Reply> handle_fetch_snapshot(RequestContext& context, Gate<ApiKey::fetch_sn
   MOLDAU_DECODE(FetchSnapshotRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::cluster_action>();
   if (!access) {
-    protocol::FetchSnapshotResponse refused;
-    refused.error_code = ErrorCode::cluster_authorization_failed;
-    co_return make_reply(context, refused);
+    protocol::FetchSnapshotResponse error_response;
+    error_response.error_code = ErrorCode::cluster_authorization_failed;
+    co_return make_reply(context, error_response);
   }
   quorum::FetchCaller caller{context.version, context.connection.listener_name, nullptr};
   auto fetched = co_await context.broker.controller.fetch_snapshot(*access, std::move(request), std::move(caller));

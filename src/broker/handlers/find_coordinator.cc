@@ -12,7 +12,7 @@
 namespace moldau::broker {
 
 using groups::CoordinatorKeyType;
-using groups::CoordinatorPlace;
+using groups::CoordinatorLocation;
 using protocol::ErrorCode;
 using security::Operation;
 using security::ResourceType;
@@ -41,7 +41,7 @@ static std::string_view topic_of(CoordinatorKeyType type) {
 runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKey::find_coordinator> gate) {
   MOLDAU_DECODE(FindCoordinatorRequest, request, context);
   Broker& broker = context.broker;
-  const auto may = [&](CoordinatorKeyType type, const std::string& key) {
+  const auto is_authorized = [&](CoordinatorKeyType type, const std::string& key) {
     switch (type) {
       case CoordinatorKeyType::group:
         return gate.may<Operation::describe, ResourceType::group>(key).has_value();
@@ -52,7 +52,7 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
     }
     return false;
   };
-  const auto denial_of = [](CoordinatorKeyType type) -> CoordinatorPlace {
+  const auto denial_of = [](CoordinatorKeyType type) -> CoordinatorLocation {
     switch (type) {
       case CoordinatorKeyType::group:
         return {.error = ErrorCode::group_authorization_failed};
@@ -66,15 +66,16 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
   };
   // An unauthorized request must not create the topic.
   const auto type = static_cast<CoordinatorKeyType>(request.key_type);
-  const std::string_view needed = topic_of(type);
-  const auto may_ask = [&](const std::string& key) { return !needed.empty() && may(type, key); };
-  const bool asks = context.version < 4 ? may_ask(request.key) : std::ranges::any_of(request.coordinator_keys, may_ask);
-  if (asks && context.image()->find_topic(needed) == nullptr)
-    co_await create_missing_topics(broker, {std::string(needed)});
+  const std::string_view topic_name = topic_of(type);
+  const auto is_allowed = [&](const std::string& key) { return !topic_name.empty() && is_authorized(type, key); };
+  const bool any_allowed =
+      context.version < 4 ? is_allowed(request.key) : std::ranges::any_of(request.coordinator_keys, is_allowed);
+  if (any_allowed && context.image()->find_topic(topic_name) == nullptr)
+    co_await create_missing_topics(broker, {std::string(topic_name)});
   const metadata::MetadataImagePtr image = context.image();
-  const auto locate = [&](CoordinatorKeyType, const std::string& key) -> CoordinatorPlace {
-    if (!may(type, key)) return denial_of(type);
-    const int32_t leader = leader_for(image->find_topic(needed), key);
+  const auto locate = [&](CoordinatorKeyType, const std::string& key) -> CoordinatorLocation {
+    if (!is_authorized(type, key)) return denial_of(type);
+    const int32_t leader = leader_for(image->find_topic(topic_name), key);
     const metadata::Endpoint* endpoint =
         metadata::is_visible(*image, leader, context.connection.listener_name)
             ? metadata::visible_endpoint(*image, leader, context.connection.listener_name)

@@ -18,7 +18,7 @@ namespace {
 using protocol::InitProducerIdRequest;
 
 // The checks of a transactional request that do not need the coordinator.
-ErrorCode refusal_of(const InitProducerIdRequest& request, const metadata::TransactionsConfig& config) {
+ErrorCode validate_init_request(const InitProducerIdRequest& request, const metadata::TransactionsConfig& config) {
   if (request.transactional_id->empty()) return ErrorCode::invalid_request;
   if (request.enable_2pc) return ErrorCode::transactional_id_authorization_failed;  // KIP-939 is not supported
   if (request.keep_prepared_txn) return ErrorCode::unsupported_version;
@@ -28,16 +28,18 @@ ErrorCode refusal_of(const InitProducerIdRequest& request, const metadata::Trans
   return has_id == (request.producer_epoch != no_producer_epoch.value()) ? ErrorCode::none : ErrorCode::invalid_request;
 }
 
-runtime::task<transactions::Answer> init_transactional(Broker& broker, security::Authorized access,
-                                                       const InitProducerIdRequest& request) {
-  const ErrorCode refusal = refusal_of(request, broker.config.transactions);
-  if (refusal != ErrorCode::none) co_return transactions::Answer{.error = refusal};
-  transactions::ProducerRequest asked{.timeout_ms = request.transaction_timeout_ms};
+runtime::task<transactions::TransactionResult> init_transactional(Broker& broker, security::Authorized access,
+                                                                  const InitProducerIdRequest& request) {
+  const ErrorCode error = validate_init_request(request, broker.config.transactions);
+  if (error != ErrorCode::none) co_return transactions::TransactionResult{.error = error};
+  transactions::ProducerRequest producer_request{.timeout_ms = request.transaction_timeout_ms};
   if (request.producer_id != no_producer_id.value())
-    asked.expected = {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
+    producer_request.expected = {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   const std::string& id = *request.transactional_id;
-  const auto answer = co_await broker.transactions.ask(access, id, transactions::InitProducer{id, asked});
-  co_return answer ? std::get<transactions::Answer>(*answer) : transactions::Answer{.error = answer.error()};
+  const auto outcome =
+      co_await broker.transactions.submit(access, id, transactions::InitProducer{id, producer_request});
+  co_return outcome ? std::get<transactions::TransactionResult>(*outcome)
+                    : transactions::TransactionResult{.error = outcome.error()};
 }
 
 }  // namespace
@@ -45,29 +47,29 @@ runtime::task<transactions::Answer> init_transactional(Broker& broker, security:
 runtime::task<Reply> handle_init_producer_id(RequestContext& context, Gate<ApiKey::init_producer_id> gate) {
   MOLDAU_DECODE(InitProducerIdRequest, request, context);
   protocol::InitProducerIdResponse response;
-  const auto refuse = [&](ErrorCode error) {
+  const auto reject = [&](ErrorCode error) {
     response.error_code = error;
     response.producer_epoch = -1;
     return make_reply(context, response);
   };
   if (request.transactional_id) {
     const auto access = gate.may<Operation::write, ResourceType::transactional_id>(*request.transactional_id);
-    if (!access) co_return refuse(ErrorCode::transactional_id_authorization_failed);
-    const transactions::Answer answer = co_await init_transactional(context.broker, *access, request);
+    if (!access) co_return reject(ErrorCode::transactional_id_authorization_failed);
+    const transactions::TransactionResult outcome = co_await init_transactional(context.broker, *access, request);
     constexpr int16_t first_version_with_fencing = 4;
-    if (answer.error == ErrorCode::producer_fenced && context.version < first_version_with_fencing)
-      co_return refuse(ErrorCode::invalid_producer_epoch);
-    if (answer.error != ErrorCode::none) co_return refuse(answer.error);
-    response.producer_id = answer.producer.id.value();
-    response.producer_epoch = answer.producer.epoch.value();
+    if (outcome.error == ErrorCode::producer_fenced && context.version < first_version_with_fencing)
+      co_return reject(ErrorCode::invalid_producer_epoch);
+    if (outcome.error != ErrorCode::none) co_return reject(outcome.error);
+    response.producer_id = outcome.producer.id.value();
+    response.producer_epoch = outcome.producer.epoch.value();
     co_return make_reply(context, response);
   }
   // WRITE permission on any topic implies IDEMPOTENT_WRITE (KIP-679).
   if (!gate.may_on_cluster<Operation::idempotent_write>(false) &&
       !gate.may_for_any<Operation::write, ResourceType::topic>())
-    co_return refuse(ErrorCode::cluster_authorization_failed);
+    co_return reject(ErrorCode::cluster_authorization_failed);
   const auto id = co_await context.broker.producer_ids.next();
-  if (!id) co_return refuse(id.error());
+  if (!id) co_return reject(id.error());
   response.producer_id = id->value();
   co_return make_reply(context, response);
 }

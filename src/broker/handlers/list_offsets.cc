@@ -39,49 +39,50 @@ bool is_known_timestamp(int64_t timestamp_ms, int16_t version) {
 
 using ListOffsetsResult = ListOffsetsResponse::ListOffsetsPartitionResponse;
 
-void refuse(ListOffsetsResult& answer, ErrorCode error) {
-  answer.error_code = error;
-  answer.timestamp = -1;
-  answer.offset = -1;
+void reject(ListOffsetsResult& partition_result, ErrorCode error) {
+  partition_result.error_code = error;
+  partition_result.timestamp = -1;
+  partition_result.offset = -1;
 }
 
-enum class Reader : uint8_t { consumer, consumer_of_committed, follower };
+enum class Reader : uint8_t { consumer, read_committed_consumer, follower };
 
-task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& asked, Reader reader,
-                       ErrorCode not_available, ListOffsetsResult& answer) {
-  if (const ErrorCode fenced = partition.check_leader_epoch(asked.current_leader_epoch); fenced != ErrorCode::none)
-    co_return refuse(answer, fenced);
-  const std::shared_ptr<storage::Log> held = partition.shared_log();
-  storage::Log& log = *held;
+task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& requested, Reader reader,
+                       ErrorCode not_available, ListOffsetsResult& partition_result) {
+  if (const ErrorCode fenced = partition.check_leader_epoch(requested.current_leader_epoch); fenced != ErrorCode::none)
+    co_return reject(partition_result, fenced);
+  const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
+  storage::Log& log = *keep_alive;
   // KIP-207: a new leader's high watermark may lag the one that clients have already seen. Until it catches up, the
   // leader can neither return the latest offset, which could go backward, nor report that no record matches a
   // timestamp.
-  const bool knows_end = reader == Reader::follower || partition.knows_high_watermark();
+  const bool is_end_known = reader == Reader::follower || partition.knows_high_watermark();
   // A read_committed consumer sees the log only up to the last stable offset.
-  const Offset end = reader == Reader::follower                ? log.log_end_offset()
-                     : reader == Reader::consumer_of_committed ? log.last_stable_offset()
-                                                               : log.high_watermark();
-  answer.timestamp = -1;
-  answer.offset = -1;
-  if (asked.timestamp == storage::latest_timestamp) {
-    if (!knows_end) co_return refuse(answer, not_available);
-    answer.offset = end.value();
-    answer.leader_epoch = partition.leader_epoch();
+  const Offset end = reader == Reader::follower                  ? log.log_end_offset()
+                     : reader == Reader::read_committed_consumer ? log.last_stable_offset()
+                                                                 : log.high_watermark();
+  partition_result.timestamp = -1;
+  partition_result.offset = -1;
+  if (requested.timestamp == storage::latest_timestamp) {
+    if (!is_end_known) co_return reject(partition_result, not_available);
+    partition_result.offset = end.value();
+    partition_result.leader_epoch = partition.leader_epoch();
     co_return;
   }
   const bool awaited_repair = partition.awaits_repair();
-  const auto found = co_await log.offset_for_timestamp(asked.timestamp);
-  if (!found) co_return refuse(answer, found.error().code);
-  const bool is_a_record = asked.timestamp >= 0 || asked.timestamp == storage::max_timestamp;
+  const auto found = co_await log.offset_for_timestamp(requested.timestamp);
+  if (!found) co_return reject(partition_result, found.error().code);
+  const bool is_timestamp_lookup = requested.timestamp >= 0 || requested.timestamp == storage::max_timestamp;
   // The lookup skips quarantined records, which a repair will soon restore.
-  if (is_a_record && (awaited_repair || partition.awaits_repair())) co_return refuse(answer, not_available);
-  if (!*found || (is_a_record && (*found)->offset >= end)) {
-    if (is_a_record && !knows_end) refuse(answer, not_available);
+  if (is_timestamp_lookup && (awaited_repair || partition.awaits_repair()))
+    co_return reject(partition_result, not_available);
+  if (!*found || (is_timestamp_lookup && (*found)->offset >= end)) {
+    if (is_timestamp_lookup && !is_end_known) reject(partition_result, not_available);
     co_return;
   }
-  answer.offset = (*found)->offset.value();
-  answer.timestamp = (*found)->timestamp_ms;
-  answer.leader_epoch = (*found)->leader_epoch.value();
+  partition_result.offset = (*found)->offset.value();
+  partition_result.timestamp = (*found)->timestamp_ms;
+  partition_result.leader_epoch = (*found)->leader_epoch.value();
 }
 
 }  // namespace
@@ -91,7 +92,7 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
   const metadata::MetadataImagePtr image = context.image();
   const bool is_debugging = request.replica_id == replicas::debugging_consumer_id;  // may query any replica
   const Reader reader = request.replica_id >= 0 || is_debugging ? Reader::follower
-                        : request.isolation_level == 1          ? Reader::consumer_of_committed
+                        : request.isolation_level == 1          ? Reader::read_committed_consumer
                                                                 : Reader::consumer;
   const ErrorCode not_available = context.version >= first_version_with_not_available ? ErrorCode::offset_not_available
                                                                                       : ErrorCode::leader_not_available;
@@ -99,35 +100,36 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
   response.topics.resize(request.topics.size());
   std::vector<PartitionCall> calls;
   for (size_t i = 0; i < request.topics.size(); ++i) {
-    const auto& asked_topic = request.topics[i];
-    auto& topic_answer = response.topics[i];
-    topic_answer.name = asked_topic.name;
-    topic_answer.partitions.resize(asked_topic.partitions.size());
-    const auto topic = resolve_topic<Operation::describe>(gate, *image, asked_topic.name);
-    for (size_t j = 0; j < asked_topic.partitions.size(); ++j) {
-      const auto& asked = asked_topic.partitions[j];
-      ListOffsetsResult& answer = topic_answer.partitions[j];
-      answer.partition_index = asked.partition_index;
+    const auto& requested_topic = request.topics[i];
+    auto& topic_response = response.topics[i];
+    topic_response.name = requested_topic.name;
+    topic_response.partitions.resize(requested_topic.partitions.size());
+    const auto topic = resolve_topic<Operation::describe>(gate, *image, requested_topic.name);
+    for (size_t j = 0; j < requested_topic.partitions.size(); ++j) {
+      const auto& requested = requested_topic.partitions[j];
+      ListOffsetsResult& partition_result = topic_response.partitions[j];
+      partition_result.partition_index = requested.partition_index;
       if (!topic) {
-        refuse(answer, topic.error());
+        reject(partition_result, topic.error());
         continue;
       }
-      if (!is_known_timestamp(asked.timestamp, context.version)) {
-        refuse(answer, ErrorCode::unsupported_version);
+      if (!is_known_timestamp(requested.timestamp, context.version)) {
+        reject(partition_result, ErrorCode::unsupported_version);
         continue;
       }
-      if (!topic->has(asked.partition_index)) {
-        refuse(answer, ErrorCode::unknown_topic_or_partition);
+      if (!topic->has(requested.partition_index)) {
+        reject(partition_result, ErrorCode::unknown_topic_or_partition);
         continue;
       }
-      calls.push_back(
-          {.access = topic->access,
-           .key = {topic->topic->id, asked.partition_index},
-           .current_leader_epoch = asked.current_leader_epoch,
-           .run = [&asked, &answer, reader, not_available](
-                      Partition& partition) { return find_offset(partition, asked, reader, not_available, answer); },
-           .reject = [&answer](ErrorCode error) { refuse(answer, error); },
-           .takes_any_replica = is_debugging});
+      calls.push_back({.access = topic->access,
+                       .key = {topic->topic->id, requested.partition_index},
+                       .current_leader_epoch = requested.current_leader_epoch,
+                       .run =
+                           [&requested, &partition_result, reader, not_available](Partition& partition) {
+                             return find_offset(partition, requested, reader, not_available, partition_result);
+                           },
+                       .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
+                       .accepts_any_replica = is_debugging});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -25,16 +25,16 @@ task<Reply> handle_list_partition_reassignments(RequestContext& context,
     co_return make_reply(context, response);
   }
   const metadata::MetadataImagePtr image = context.image();
-  std::set<std::pair<std::string_view, int32_t>> asked;
+  std::set<std::pair<std::string_view, int32_t>> requested;
   if (request.topics)
     for (const auto& topic : *request.topics)
-      for (const int32_t partition : topic.partition_indexes) asked.emplace(topic.name, partition);
+      for (const int32_t partition : topic.partition_indexes) requested.emplace(topic.name, partition);
   for (const auto& [id, topic] : image->topics_by_id) {
     ListPartitionReassignmentsResponse::OngoingTopicReassignment ongoing;
     ongoing.name = topic->name;
     for (const metadata::Partition& partition : topic->partitions) {
       if (partition.adding_replicas.empty() && partition.removing_replicas.empty()) continue;
-      if (request.topics && !asked.contains({topic->name, partition.index})) continue;
+      if (request.topics && !requested.contains({topic->name, partition.index})) continue;
       auto& entry = ongoing.partitions.emplace_back();
       entry.partition_index = partition.index;
       entry.replicas = partition.replicas;

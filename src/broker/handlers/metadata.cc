@@ -14,12 +14,12 @@ runtime::task<Reply> handle_metadata(RequestContext& context, Gate<ApiKey::metad
   const bool may_create = context.broker.config.topics.auto_create_topics_enable;
   const GatedAccess access(gate);
   const metadata::ClientView view = client_view(context, access);
-  metadata::MetadataAnswer answer = metadata::answer_metadata(request, *context.image(), view, may_create);
-  if (!answer.to_create.empty()) {
+  metadata::MetadataResult outcome = metadata::make_metadata_response(request, *context.image(), view, may_create);
+  if (!outcome.to_create.empty()) {
     const controller::Requester requester{context.connection.principal.name, context.client_id};
-    co_await create_missing_topics(context.broker, std::move(answer.to_create), &requester);
+    co_await create_missing_topics(context.broker, std::move(outcome.to_create), &requester);
   }
-  co_return make_reply(context, answer.response);
+  co_return make_reply(context, outcome.response);
 }
 
 }  // namespace moldau::broker

@@ -16,16 +16,18 @@ using runtime::task;
 using security::Operation;
 using security::ResourceType;
 
-static task<void> find_end(Partition& partition, const OffsetForLeaderEpochRequest::OffsetForLeaderPartition& asked,
-                           OffsetForLeaderEpochResponse::EpochEndOffset& answer) {
-  if (const ErrorCode fenced = partition.check_leader_epoch(asked.current_leader_epoch); fenced != ErrorCode::none) {
-    answer.error_code = fenced;
+static task<void> find_epoch_end_offset(Partition& partition,
+                                        const OffsetForLeaderEpochRequest::OffsetForLeaderPartition& requested,
+                                        OffsetForLeaderEpochResponse::EpochEndOffset& partition_result) {
+  if (const ErrorCode fenced = partition.check_leader_epoch(requested.current_leader_epoch);
+      fenced != ErrorCode::none) {
+    partition_result.error_code = fenced;
     co_return;
   }
-  const auto end = partition.log().end_offset_for_epoch(LeaderEpoch(asked.leader_epoch));
+  const auto end = partition.log().end_offset_for_epoch(LeaderEpoch(requested.leader_epoch));
   if (!end) co_return;  // unknown epoch: return -1
-  answer.leader_epoch = end->epoch.value();
-  answer.end_offset = end->end_offset.value();
+  partition_result.leader_epoch = end->epoch.value();
+  partition_result.end_offset = end->end_offset.value();
 }
 
 task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey::offset_for_leader_epoch> gate) {
@@ -35,30 +37,32 @@ task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey:
   response.topics.resize(request.topics.size());
   std::vector<PartitionCall> calls;
   // Followers are authorized by CLUSTER_ACTION (KIP-101), consumers by DESCRIBE on the topic (KIP-320).
-  const auto as_broker = gate.may_on_cluster<Operation::cluster_action>(false);
+  const auto cluster_access = gate.may_on_cluster<Operation::cluster_action>(false);
   for (size_t i = 0; i < request.topics.size(); ++i) {
     response.topics[i].topic = request.topics[i].topic;
     response.topics[i].partitions.resize(request.topics[i].partitions.size());
     const auto access =
-        as_broker ? as_broker : gate.may<Operation::describe, ResourceType::topic>(request.topics[i].topic);
+        cluster_access ? cluster_access : gate.may<Operation::describe, ResourceType::topic>(request.topics[i].topic);
     const metadata::Topic* topic = image->find_topic(request.topics[i].topic);
     for (size_t j = 0; j < request.topics[i].partitions.size(); ++j) {
-      const auto& asked = request.topics[i].partitions[j];
-      auto& answer = response.topics[i].partitions[j];
-      answer.partition = asked.partition;
+      const auto& requested = request.topics[i].partitions[j];
+      auto& partition_result = response.topics[i].partitions[j];
+      partition_result.partition = requested.partition;
       if (!access) {
-        answer.error_code = ErrorCode::topic_authorization_failed;
+        partition_result.error_code = ErrorCode::topic_authorization_failed;
         continue;
       }
-      if (topic == nullptr || topic->find(asked.partition) == nullptr) {
-        answer.error_code = ErrorCode::unknown_topic_or_partition;
+      if (topic == nullptr || topic->find(requested.partition) == nullptr) {
+        partition_result.error_code = ErrorCode::unknown_topic_or_partition;
         continue;
       }
-      calls.push_back({.access = *access,
-                       .key = {topic->id, asked.partition},
-                       .current_leader_epoch = asked.current_leader_epoch,
-                       .run = [&asked, &answer](Partition& partition) { return find_end(partition, asked, answer); },
-                       .reject = [&answer](ErrorCode error) { answer.error_code = error; }});
+      calls.push_back(
+          {.access = *access,
+           .key = {topic->id, requested.partition},
+           .current_leader_epoch = requested.current_leader_epoch,
+           .run = [&requested, &partition_result](
+                      Partition& partition) { return find_epoch_end_offset(partition, requested, partition_result); },
+           .reject = [&partition_result](ErrorCode error) { partition_result.error_code = error; }});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -33,7 +33,7 @@ namespace {
 constexpr int16_t first_produce_version_with_leaders = 10;
 constexpr int16_t first_produce_version_by_id = 13;
 
-struct Terms {
+struct ProduceOptions {
   int16_t acks = 0;
   int16_t version = 0;
   int64_t deadline_us = INT64_MAX;
@@ -45,9 +45,9 @@ struct Terms {
   size_t max_record_errors = 0;  // per partition
 };
 
-void answer_with(ProduceResponse::PartitionProduceResponse& answer, ErrorCode error) {
-  answer.error_code = error;
-  answer.base_offset = -1;
+void set_produce_error(ProduceResponse::PartitionProduceResponse& partition_response, ErrorCode error) {
+  partition_response.error_code = error;
+  partition_response.base_offset = -1;
 }
 
 // This request owns the frame and nothing reads its records afterward, so the log may modify them in place.
@@ -102,18 +102,18 @@ struct ProduceCall {
   replicas::PartitionKey key;
   const ProduceRequest::PartitionProduceData* data = nullptr;
   ProduceResponse::PartitionProduceResponse* result = nullptr;
-  const Terms* terms = nullptr;
+  const ProduceOptions* options = nullptr;
   bool needs_known_producer = false;
 
   [[nodiscard]] task<void> run(Partition& partition) const { return append(*this, partition); }
-  void reject(ErrorCode error) const { answer_with(*result, error); }
+  void reject(ErrorCode error) const { set_produce_error(*result, error); }
 
  private:
   static task<void> append(const ProduceCall& call, Partition& partition);
 };
 
 // Maps transaction coordinator errors to errors that a producer expects from a partition leader (KIP-890).
-ErrorCode for_producer(ErrorCode error, int16_t version) {
+ErrorCode to_producer_error(ErrorCode error, int16_t version) {
   switch (error) {
     case ErrorCode::concurrent_transactions:
       if (coordinators::support_of_produce(version) == coordinators::TransactionSupport::adds_partition) return error;
@@ -128,39 +128,40 @@ ErrorCode for_producer(ErrorCode error, int16_t version) {
   }
 }
 
-task<result<uint64_t, ErrorCode>> verify(const Terms& terms, const protocol::Records& records, Partition& partition) {
+task<result<uint64_t, ErrorCode>> verify(const ProduceOptions& options, const protocol::Records& records,
+                                         Partition& partition) {
   const protocol::RecordBatchHeader batch = protocol::read_batch_header(records.bytes);
-  return coordinators::verify_transaction(*terms.verifier, partition,
-                                          {.transactional_id = terms.transactional_id,
+  return coordinators::verify_transaction(*options.verifier, partition,
+                                          {.transactional_id = options.transactional_id,
                                            .producer_id = batch.producer_id,
                                            .producer_epoch = batch.producer_epoch,
-                                           .client = coordinators::support_of_produce(terms.version)},
+                                           .client = coordinators::support_of_produce(options.version)},
                                           batch.base_sequence);
 }
 
 task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
-  std::shared_ptr<Partition> held;
-  replicas::AppendTerms terms{.acks = call.terms->acks,
-                              .produce_version = call.terms->version,
-                              .deadline_us = call.terms->deadline_us,
-                              .needs_known_producer = call.needs_known_producer};
-  if (call.terms->verifier != nullptr && is_transactional(call.data->records)) {
-    held = partition.shared_from_this();
-    const auto guard = co_await verify(*call.terms, call.data->records, partition);
+  std::shared_ptr<Partition> keep_alive;
+  replicas::AppendOptions options{.acks = call.options->acks,
+                                  .produce_version = call.options->version,
+                                  .deadline_us = call.options->deadline_us,
+                                  .needs_known_producer = call.needs_known_producer};
+  if (call.options->verifier != nullptr && is_transactional(call.data->records)) {
+    keep_alive = partition.shared_from_this();
+    const auto guard = co_await verify(*call.options, call.data->records, partition);
     if (!guard) {
-      const ErrorCode error = for_producer(guard.error(), call.terms->version);
+      const ErrorCode error = to_producer_error(guard.error(), call.options->version);
       call.result->error_message =
           fmt::format("the transaction could not be verified: {}", protocol::error_message(guard.error()));
-      co_return answer_with(*call.result, error);
+      co_return set_produce_error(*call.result, error);
     }
-    terms.verification_guard = *guard;
+    options.verification_guard = *guard;
   }
   protocol::RecordsCheck records_check;
-  if (const auto schedule = partition.log().config().is_schedule ? call.terms->schedules->find(partition) : nullptr) {
+  if (const auto schedule = partition.log().config().is_schedule ? call.options->schedules->find(partition) : nullptr) {
     records_check = schedule->records_check();
-    terms.records_check = &records_check;
+    options.records_check = &records_check;
   }
-  replicas::AppendAnswer appended = co_await partition.append(writable(call.data->records.bytes), terms);
+  replicas::AppendResult appended = co_await partition.append(writable(call.data->records.bytes), options);
   ProduceResponse::PartitionProduceResponse& result = *call.result;
   result.error_code = appended.error;
   result.base_offset = appended.base_offset;
@@ -168,7 +169,7 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
   result.log_start_offset = appended.log_start_offset;
   if (!appended.message.empty()) result.error_message = std::move(appended.message);
   for (auto& record_error : appended.record_errors) {
-    if (result.record_errors.size() == call.terms->max_record_errors) break;
+    if (result.record_errors.size() == call.options->max_record_errors) break;
     auto& entry = result.record_errors.emplace_back();
     entry.batch_index = record_error.batch_index;
     entry.batch_index_error_message = std::move(record_error.message);
@@ -176,12 +177,13 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
 }
 
 // Validates one partition of an authorized topic, in the same order as Kafka.
-std::optional<ErrorCode> refusal_of(const ResolvedTopic& topic, const ProduceRequest::PartitionProduceData& data,
-                                    const Terms& terms) {
+std::optional<ErrorCode> validate_produce_partition(const ResolvedTopic& topic,
+                                                    const ProduceRequest::PartitionProduceData& data,
+                                                    const ProduceOptions& options) {
   if (!topic.has(data.index)) return ErrorCode::unknown_topic_or_partition;
-  if (terms.acks < -1 || terms.acks > 1) return ErrorCode::invalid_required_acks;
+  if (options.acks < -1 || options.acks > 1) return ErrorCode::invalid_required_acks;
   if (!protocol::is_internal_topic(topic.topic->name)) return std::nullopt;
-  if (!terms.internal_allowed) return ErrorCode::invalid_topic_exception;
+  if (!options.internal_allowed) return ErrorCode::invalid_topic_exception;
   // A coordinator loads whole decompressed records. In the other internal topics, the compaction limits bound their
   // size.
   if (topic.topic->name == protocol::share_group_state_topic && is_compressed(data.records))
@@ -205,17 +207,17 @@ void add_leader_hints(const RequestContext& context, ProduceResponse& response) 
 Reply no_reply(const ProduceResponse& response) {
   Reply reply;
   for (const auto& topic : response.responses)
-    for (const auto& answer : topic.partition_responses)
-      reply.closes = reply.closes || answer.error_code != ErrorCode::none;
+    for (const auto& partition_response : topic.partition_responses)
+      reply.close_connection = reply.close_connection || partition_response.error_code != ErrorCode::none;
   return reply;
 }
 
 // Charges the request size to the client's quota and returns the throttle time. Called before the append, because later
 // requests may overlap this one.
 int32_t charge_bytes(RequestContext& context) {
-  const int64_t pause_ms =
-      context.payer->produce.take(static_cast<double>(context.body.size()), context.shard.shard.now_us());
-  return pause_ms > 0 ? pause_client(context, quotas::producer_byte_rate, pause_ms) : 0;
+  const int64_t throttle_ms =
+      context.metered_client->produce.charge(static_cast<double>(context.body.size()), context.shard.shard.now_us());
+  return throttle_ms > 0 ? throttle_client(context, quotas::producer_byte_rate, throttle_ms) : 0;
 }
 
 }  // namespace
@@ -227,15 +229,15 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   const bool unauthorized = has_transactional_batch(request) &&
                             (!request.transactional_id ||
                              !gate.may<Operation::write, ResourceType::transactional_id>(*request.transactional_id));
-  Terms terms{.acks = request.acks,
-              .version = context.version,
-              .deadline_us = context.received_us + int64_t{std::max(request.timeout_ms, 0)} * 1000,
-              .schedules = &context.broker.schedules,
-              .internal_allowed = context.client_id == "__admin_client"};
+  ProduceOptions options{.acks = request.acks,
+                         .version = context.version,
+                         .deadline_us = context.received_us + int64_t{std::max(request.timeout_ms, 0)} * 1000,
+                         .schedules = &context.broker.schedules,
+                         .internal_allowed = context.client_id == "__admin_client"};
   if (request.transactional_id &&
       coordinators::must_verify(context.shard.replicas, coordinators::support_of_produce(context.version))) {
-    terms.verifier = &context.broker.transactions;
-    terms.transactional_id = *request.transactional_id;
+    options.verifier = &context.broker.transactions;
+    options.transactional_id = *request.transactional_id;
   }
   const bool by_id = context.version >= first_produce_version_by_id;
 
@@ -245,49 +247,50 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   UnconfirmedBatches& unconfirmed = context.connection.unconfirmed_batches;
   std::vector<SequencedBatch> sequenced;
   for (size_t i = 0; i < request.topic_data.size(); ++i) {
-    const auto& asked = request.topic_data[i];
-    auto& answered = response.responses[i];
-    answered.name = asked.name;
-    answered.topic_id = asked.topic_id;
-    answered.partition_responses.resize(asked.partition_data.size());
+    const auto& topic_data = request.topic_data[i];
+    auto& topic_response = response.responses[i];
+    topic_response.name = topic_data.name;
+    topic_response.topic_id = topic_data.topic_id;
+    topic_response.partition_responses.resize(topic_data.partition_data.size());
     result<ResolvedTopic, ErrorCode> topic = fail(ErrorCode::transactional_id_authorization_failed);
     if (!unauthorized)
-      topic = resolve_topic<Operation::write>(gate, *image, asked.name,
-                                              by_id ? std::optional(asked.topic_id) : std::nullopt);
+      topic = resolve_topic<Operation::write>(gate, *image, topic_data.name,
+                                              by_id ? std::optional(topic_data.topic_id) : std::nullopt);
     TopicWrite write{.acks = request.acks};
     const size_t calls_before = calls.size();
-    for (size_t j = 0; j < asked.partition_data.size(); ++j) {
-      const auto& data = asked.partition_data[j];
+    for (size_t j = 0; j < topic_data.partition_data.size(); ++j) {
+      const auto& data = topic_data.partition_data[j];
       write.largest_batch_bytes = std::max(write.largest_batch_bytes, data.records.bytes.size());
-      auto& answer = answered.partition_responses[j];
-      answer.index = data.index;
+      auto& partition_response = topic_response.partition_responses[j];
+      partition_response.index = data.index;
       bool follows_unconfirmed = false;
       if (const auto batch = sequenced_batch(data.records)) {
-        sequenced.emplace_back(key_of(asked, data.index, *batch), batch->base_sequence, &answer);
-        follows_unconfirmed = unconfirmed.arrive(sequenced.back().key, batch->base_sequence, context.received_us);
+        sequenced.emplace_back(key_of(topic_data, data.index, *batch), batch->base_sequence, &partition_response);
+        follows_unconfirmed = unconfirmed.track(sequenced.back().key, batch->base_sequence, context.received_us);
       }
-      const std::optional<ErrorCode> error = topic ? refusal_of(*topic, data, terms) : topic.error();
+      const std::optional<ErrorCode> error = topic ? validate_produce_partition(*topic, data, options) : topic.error();
       if (error == ErrorCode::invalid_topic_exception)
-        answer.error_message = fmt::format("clients may not write to the internal topic {}", topic->topic->name);
+        partition_response.error_message =
+            fmt::format("clients may not write to the internal topic {}", topic->topic->name);
       if (error)
-        answer_with(answer, *error);
+        set_produce_error(partition_response, *error);
       else
         calls.push_back(
             {.access = topic->access,
              .key = {topic->topic->id, data.index},
              .data = &data,
-             .result = &answer,
-             .terms = &terms,
+             .result = &partition_response,
+             .options = &options,
              .needs_known_producer = follows_unconfirmed && !MOLDAU_MUTANT("second-batch-overtakes-first")});
     }
     if (calls.size() > calls_before && write.is_notable())
-      context.shard.notable_writers.note(topic->topic->name, context.client_id, write,
-                                         context.broker.replicas.wall_clock_ms());
+      context.shard.notable_writers.record(topic->topic->name, context.client_id, write,
+                                           context.broker.replicas.wall_clock_ms());
   }
   constexpr size_t max_record_errors = 10'000;
-  terms.max_record_errors = max_record_errors / std::max<size_t>(calls.size(), 1);
-  if (context.payer != nullptr) response.throttle_time_ms = charge_bytes(context);
-  co_await call_partitions(context.broker.replicas, std::move(calls), context.payer);
+  options.max_record_errors = max_record_errors / std::max<size_t>(calls.size(), 1);
+  if (context.metered_client != nullptr) response.throttle_time_ms = charge_bytes(context);
+  co_await call_partitions(context.broker.replicas, std::move(calls), context.metered_client);
   for (const auto& [key, first_sequence, result] : sequenced)
     result->error_code = unconfirmed.complete(key, first_sequence, result->error_code, context.received_us);
   add_leader_hints(context, response);

@@ -18,18 +18,18 @@ using security::Operation;
 template <class Request, class Response, Operation operation, ApiKey key>
 static task<Reply> change_voters(RequestContext& context, Gate<key> gate) {
   auto request = decode_request<Request>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+  if (!request) co_return reject_malformed(context, request.error());
   const auto access = gate.template may_on_cluster<operation>();
   if (!access) {
-    Response refused;
-    if constexpr (requires { refused.error_message; })
-      set_error(refused, protocol::ErrorCode::cluster_authorization_failed);
+    Response error_response;
+    if constexpr (requires { error_response.error_message; })
+      set_error(error_response, protocol::ErrorCode::cluster_authorization_failed);
     else
-      refused.error_code = protocol::ErrorCode::cluster_authorization_failed;
-    co_return make_reply(context, refused);
+      error_response.error_code = protocol::ErrorCode::cluster_authorization_failed;
+    co_return make_reply(context, error_response);
   }
-  co_return make_reply(context, co_await context.broker.controller.ask_voter(*access, std::move(*request),
-                                                                             context.connection.listener_name));
+  co_return make_reply(context, co_await context.broker.controller.send_to_voter(*access, std::move(*request),
+                                                                                 context.connection.listener_name));
 }
 
 task<Reply> handle_add_raft_voter(RequestContext& context, Gate<ApiKey::add_raft_voter> gate) {

@@ -11,14 +11,14 @@ using runtime::task;
 template <class Request, ApiKey key>
 static task<Reply> serve_node(RequestContext& context, Gate<key> gate) {
   auto request = decode_request<Request>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+  if (!request) co_return reject_malformed(context, request.error());
   const auto access = gate.template may_on_cluster<security::Operation::cluster_action>();
   if (!access) {
-    quorum::ControllerChannel::Response<Request> refused;
-    refused.error_code = protocol::ErrorCode::cluster_authorization_failed;
-    co_return make_reply(context, refused);
+    quorum::ControllerChannel::Response<Request> error_response;
+    error_response.error_code = protocol::ErrorCode::cluster_authorization_failed;
+    co_return make_reply(context, error_response);
   }
-  co_return make_reply(context, co_await ask_controller(context, *access, std::move(*request)));
+  co_return make_reply(context, co_await call_controller(context, *access, std::move(*request)));
 }
 
 task<Reply> handle_allocate_producer_ids(RequestContext& context, Gate<ApiKey::allocate_producer_ids> gate) {

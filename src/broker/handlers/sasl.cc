@@ -20,41 +20,41 @@ using runtime::task;
 
 static constexpr size_t max_reason_bytes = 500;  // limits the log line; a client may send a long user name
 
-task<result<security::SaslSession::Progress, std::string>> take_sasl_token(Broker& broker, ApiShard& shard,
-                                                                           ClientConnection& connection,
-                                                                           ByteView token) {
+task<result<security::SaslSession::Progress, std::string>> process_sasl_token(Broker& broker, ApiShard& shard,
+                                                                              ClientConnection& connection,
+                                                                              ByteView token) {
   security::SaslSession& sasl = *connection.sasl;
   runtime::Environment& environment = broker.replicas.environment;
   const security::SaslSession::Now now{
       .wall_clock_ms = environment.wall_clock_ms(), .clock_us = shard.shard.now_us(), .users = shard.image()};
-  std::optional<result<security::SaslSession::Progress, sasl::Failure>> taken;
+  std::optional<result<security::SaslSession::Progress, sasl::Failure>> outcome;
   if (sasl.may_block())
-    co_await environment.run_off_shard([&] { taken = sasl.take(token, now); });
+    co_await environment.run_off_shard([&] { outcome = sasl.evaluate(token, now); });
   else
-    taken = sasl.take(token, now);
-  if (*taken) {
+    outcome = sasl.evaluate(token, now);
+  if (*outcome) {
     if (sasl.is_authenticated()) connection.principal = sasl.principal();
-    co_return std::move(**taken);
+    co_return std::move(**outcome);
   }
-  const sasl::Failure& failure = taken->error();
-  shard.refusals.count_failed_login(connection.listener_name, sasl.mechanism());
-  shard.refusals.count(
-      {RefusalKind::authentication, fmt::format("SASL {} authentication failed: {}", sasl.mechanism(),
-                                                printable(failure.for_log.substr(0, max_reason_bytes)))},
+  const sasl::Failure& failure = outcome->error();
+  shard.rejections.count_authentication_failure(connection.listener_name, sasl.mechanism());
+  shard.rejections.count(
+      {RejectionKind::authentication, fmt::format("SASL {} authentication failed: {}", sasl.mechanism(),
+                                                  printable(failure.log_message.substr(0, max_reason_bytes)))},
       connection.listener_name, connection.peer.host);
   // Delay the response to slow down password guessing (KIP-306). The delay starts when the token arrives, so that
   // timing does not reveal how far authentication got: deriving the keys of an existing delegation token takes
   // milliseconds.
-  const int64_t answer_at_us = now.clock_us + sasl.listener().failed_authentication_delay_ms * 1000;
+  const int64_t respond_at_us = now.clock_us + sasl.listener().failed_authentication_delay_ms * 1000;
   runtime::Signal never;
-  while (shard.shard.now_us() < answer_at_us) co_await never.wait_until(answer_at_us);
-  co_return fail(failure.for_client);
+  while (shard.shard.now_us() < respond_at_us) co_await never.wait_until(respond_at_us);
+  co_return fail(failure.client_message);
 }
 
 task<Reply> handle_sasl_handshake(RequestContext& context, Gate<ApiKey::sasl_handshake> gate) {
   gate.is_open();
   const auto request = decode_request<protocol::SaslHandshakeRequest>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+  if (!request) co_return reject_malformed(context, request.error());
   protocol::SaslHandshakeResponse response;
   response.error_code = ErrorCode::illegal_sasl_state;
   if (context.connection.sasl != nullptr) {
@@ -63,14 +63,14 @@ task<Reply> handle_sasl_handshake(RequestContext& context, Gate<ApiKey::sasl_han
     if (response.error_code != ErrorCode::illegal_sasl_state) response.mechanisms = sasl.listener().mechanism_names();
   }
   Reply reply = make_reply(context, response);
-  reply.closes = response.error_code == ErrorCode::unsupported_sasl_mechanism;
+  reply.close_connection = response.error_code == ErrorCode::unsupported_sasl_mechanism;
   co_return reply;
 }
 
 task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_authenticate> gate) {
   gate.is_open();
   const auto request = decode_request<protocol::SaslAuthenticateRequest>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+  if (!request) co_return reject_malformed(context, request.error());
   protocol::SaslAuthenticateResponse response;
   response.error_message = std::nullopt;
   if (context.connection.sasl == nullptr || !context.connection.sasl->is_exchanging()) {
@@ -78,15 +78,15 @@ task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_
               "SaslAuthenticate request received after successful authentication");
     co_return make_reply(context, response);
   }
-  auto progress = co_await take_sasl_token(context.broker, context.shard, context.connection, request->auth_bytes);
+  auto progress = co_await process_sasl_token(context.broker, context.shard, context.connection, request->auth_bytes);
   if (progress) {
-    response.auth_bytes = std::move(progress->answer);
+    response.auth_bytes = std::move(progress->challenge);
     response.session_lifetime_ms = progress->session_lifetime_ms;
   } else {
     set_error(response, ErrorCode::sasl_authentication_failed, std::move(progress).error());
   }
   Reply reply = make_reply(context, response);
-  reply.closes = !progress;
+  reply.close_connection = !progress;
   co_return reply;
 }
 

@@ -7,16 +7,16 @@
 
 namespace moldau::broker {
 
-template <class Answer>
-void set_error(Answer& answer, protocol::ErrorCode error, std::string reason) {
-  answer.error_code = error;
-  answer.error_message = std::move(reason);
+template <class Response>
+void set_error(Response& response, protocol::ErrorCode error, std::string reason) {
+  response.error_code = error;
+  response.error_message = std::move(reason);
 }
 
 // Uses Kafka's default message for the error code.
-template <class Answer>
-void set_error(Answer& answer, protocol::ErrorCode error) {
-  set_error(answer, error, std::string(protocol::error_message(error)));
+template <class Response>
+void set_error(Response& response, protocol::ErrorCode error) {
+  set_error(response, error, std::string(protocol::error_message(error)));
 }
 
 }  // namespace moldau::broker

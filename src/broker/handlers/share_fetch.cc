@@ -22,7 +22,7 @@
 
 namespace moldau::broker {
 
-using coordinators::ShareRead;
+using coordinators::ShareReadResult;
 using protocol::ErrorCode;
 using protocol::ShareAcknowledgeRequest;
 using protocol::ShareAcknowledgeResponse;
@@ -36,13 +36,13 @@ using security::ResourceType;
 
 namespace {
 
-constexpr int8_t strict_records = 1;  // ShareAcquireMode
+constexpr int8_t record_limit_mode = 1;  // ShareAcquireMode
 
 // The acknowledgements for one partition, and their result.
-struct Acknowledged {
-  SharePlace place;
+struct PartitionAcknowledgements {
+  TopicIdPartition topic_partition;
   std::vector<share::Acknowledgement> batches;  // the acknowledge types point into the request
-  share::Refusal outcome;
+  share::ShareError outcome;
 };
 
 struct AcknowledgeCall {
@@ -52,49 +52,50 @@ struct AcknowledgeCall {
   coordinators::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
   share::HolderPtr holder;
-  Acknowledged* asked = nullptr;
+  PartitionAcknowledgements* acknowledgements = nullptr;
 
-  [[nodiscard]] task<void> run(Partition& partition) const { return pass_on(*this, partition); }
-  void reject(ErrorCode error) const { asked->outcome = {error, {}}; }
+  [[nodiscard]] task<void> run(Partition& partition) const { return apply(*this, partition); }
+  void reject(ErrorCode error) const { acknowledgements->outcome = {error, {}}; }
 
  private:
-  static task<void> pass_on(const AcknowledgeCall& call, Partition& partition) {
+  static task<void> apply(const AcknowledgeCall& call, Partition& partition) {
     const std::shared_ptr<coordinators::ShareReader> reader = call.readers->open(*call.group, partition);
-    call.asked->outcome = co_await reader->acknowledge(call.holder, call.asked->batches);
+    call.acknowledgements->outcome = co_await reader->acknowledge(call.holder, call.acknowledgements->batches);
   }
 };
 
 template <class Request>
-std::vector<Acknowledged> acknowledgements_in(const Request& request) {
-  std::vector<Acknowledged> all;
+std::vector<PartitionAcknowledgements> acknowledgements_in(const Request& request) {
+  std::vector<PartitionAcknowledgements> acknowledgements;
   for (const auto& topic : request.topics)
     for (const auto& partition : topic.partitions) {
       if (partition.acknowledgement_batches.empty()) continue;
-      Acknowledged& one = all.emplace_back(SharePlace{topic.topic_id, partition.partition_index});
+      PartitionAcknowledgements& item =
+          acknowledgements.emplace_back(TopicIdPartition{topic.topic_id, partition.partition_index});
       for (const auto& batch : partition.acknowledgement_batches)
-        one.batches.push_back({batch.first_offset, batch.last_offset, batch.acknowledge_types});
+        item.batches.push_back({batch.first_offset, batch.last_offset, batch.acknowledge_types});
     }
-  return all;
+  return acknowledgements;
 }
 
 template <ApiKey api>
 task<void> acknowledge(RequestContext& context, const Gate<api>& gate, const std::string& group,
-                       const share::HolderPtr& holder, std::vector<Acknowledged>& all) {
+                       const share::HolderPtr& holder, std::vector<PartitionAcknowledgements>& acknowledgements) {
   const metadata::MetadataImagePtr image = context.image();
   std::vector<AcknowledgeCall> calls;
-  for (Acknowledged& one : all) {
-    const auto topic = resolve_topic<Operation::read>(gate, *image, "", one.place.topic_id);
+  for (PartitionAcknowledgements& item : acknowledgements) {
+    const auto topic = resolve_topic<Operation::read>(gate, *image, "", item.topic_partition.topic_id);
     if (!topic)
-      one.outcome = {topic.error(), {}};
-    else if (!topic->has(one.place.partition))
-      one.outcome = {ErrorCode::unknown_topic_or_partition, {}};
+      item.outcome = {topic.error(), {}};
+    else if (!topic->has(item.topic_partition.partition))
+      item.outcome = {ErrorCode::unknown_topic_or_partition, {}};
     else
       calls.push_back({.access = topic->access,
-                       .key = {one.place.topic_id, one.place.partition},
+                       .key = {item.topic_partition.topic_id, item.topic_partition.partition},
                        .readers = &context.broker.share_readers,
                        .group = &group,
                        .holder = holder,
-                       .asked = &one});
+                       .acknowledgements = &item});
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
 }
@@ -105,10 +106,10 @@ struct ReadCall {
   coordinators::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
   share::HolderPtr holder;
-  share::Wish wish;
+  share::AcquireOptions options;
   uint64_t max_bytes = 0;
   std::shared_ptr<FetchWatch> watch;
-  ShareRead* result = nullptr;
+  ShareReadResult* result = nullptr;
 
   [[nodiscard]] task<void> run(Partition& partition) const { return read_one(*this, partition); }
   void reject(ErrorCode error) const { result->error = error; }
@@ -116,75 +117,80 @@ struct ReadCall {
  private:
   static task<void> read_one(const ReadCall& call, Partition& partition) {
     const std::shared_ptr<coordinators::ShareReader> reader = call.readers->open(*call.group, partition);
-    *call.result = co_await reader->read(call.holder, call.wish, call.max_bytes, call.watch);
+    *call.result = co_await reader->read(call.holder, call.options, call.max_bytes, call.watch);
   }
 };
 
-struct PlaceRead {
-  SharePlace place;
-  ShareRead read;
+struct SharePartitionRead {
+  TopicIdPartition topic_partition;
+  ShareReadResult read;
 };
 
 // The first response of a session lists every partition, including those without records (KIP-932).
-void add_empty_reads(const ShareFetchRequest& request, std::vector<PlaceRead>& found) {
+void add_empty_reads(const ShareFetchRequest& request, std::vector<SharePartitionRead>& reads) {
   std::set<std::pair<Uuid, int32_t>> listed;
-  for (const PlaceRead& one : found) listed.emplace(one.place.topic_id, one.place.partition);
+  for (const SharePartitionRead& item : reads)
+    listed.emplace(item.topic_partition.topic_id, item.topic_partition.partition);
   for (const auto& topic : request.topics)
     for (const auto& partition : topic.partitions) {
-      const SharePlace place{topic.topic_id, partition.partition_index};
-      if (listed.emplace(place.topic_id, place.partition).second) found.push_back({.place = place, .read = {}});
+      const TopicIdPartition topic_partition{topic.topic_id, partition.partition_index};
+      if (listed.emplace(topic_partition.topic_id, topic_partition.partition).second)
+        reads.push_back({.topic_partition = topic_partition, .read = {}});
     }
 }
 
 // Reads each partition within the remaining record and byte limits. Returns those with records or an error.
-task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<ApiKey::share_fetch>& gate,
-                                         const ShareFetchRequest& request, const std::string& group,
-                                         const ShareSession& session, const std::shared_ptr<FetchWatch>& watch) {
+task<std::vector<SharePartitionRead>> read_share_partitions(RequestContext& context,
+                                                            const Gate<ApiKey::share_fetch>& gate,
+                                                            const ShareFetchRequest& request, const std::string& group,
+                                                            const ShareSession& session,
+                                                            const std::shared_ptr<FetchWatch>& watch) {
   const metadata::MetadataImagePtr image = context.image();
-  std::vector<PlaceRead> found;
+  std::vector<SharePartitionRead> reads;
   int64_t records_left = request.max_records > 0 ? request.max_records : INT32_MAX;
   uint64_t bytes_left =
       static_cast<uint64_t>(std::clamp(request.max_bytes, 1, context.broker.config.fetch.fetch_max_bytes));
-  const std::vector<SharePlace> places(session.places().begin(),
-                                       session.places().end());  // copied, since the session may change
-  for (const SharePlace& place : places) {
+  const std::vector<TopicIdPartition> partitions(session.partitions().begin(),
+                                                 session.partitions().end());  // copied, since the session may change
+  for (const TopicIdPartition& topic_partition : partitions) {
     if (records_left <= 0 || bytes_left == 0) break;
     if (context.shard.shard.is_turn_long()) co_await runtime::yield();
-    PlaceRead one{place, {}};
-    const auto topic = resolve_topic<Operation::read>(gate, *image, "", place.topic_id);
+    SharePartitionRead item{topic_partition, {}};
+    const auto topic = resolve_topic<Operation::read>(gate, *image, "", topic_partition.topic_id);
     if (!topic) {
-      one.read.error = topic.error();
-    } else if (!topic->has(place.partition)) {
-      one.read.error = ErrorCode::unknown_topic_or_partition;
+      item.read.error = topic.error();
+    } else if (!topic->has(topic_partition.partition)) {
+      item.read.error = ErrorCode::unknown_topic_or_partition;
     } else {
-      const share::Wish wish{.max_records = static_cast<int32_t>(records_left),
-                             .batch_size = std::max(request.batch_size, 1),
-                             .is_strict = request.share_acquire_mode == strict_records};
+      const share::AcquireOptions options{.max_records = static_cast<int32_t>(records_left),
+                                          .batch_size = std::max(request.batch_size, 1),
+                                          .is_strict = request.share_acquire_mode == record_limit_mode};
       std::vector<ReadCall> call;
       call.push_back({.access = topic->access,
-                      .key = {place.topic_id, place.partition},
+                      .key = {topic_partition.topic_id, topic_partition.partition},
                       .readers = &context.broker.share_readers,
                       .group = &group,
                       .holder = session.holder,
-                      .wish = wish,
+                      .options = options,
                       .max_bytes = bytes_left,
                       .watch = watch,
-                      .result = &one.read});
-      co_await call_partitions(context.broker.replicas, std::move(call), context.payer);
+                      .result = &item.read});
+      co_await call_partitions(context.broker.replicas, std::move(call), context.metered_client);
     }
-    for (const share::AcquiredRange& range : one.read.acquired)
+    for (const share::AcquiredRange& range : item.read.acquired)
       records_left -= range.last_offset - range.first_offset + 1;
-    bytes_left -= std::min(bytes_left, one.read.batches.size_bytes());
-    if (one.read.error != ErrorCode::none || !one.read.acquired.empty()) found.push_back(std::move(one));
+    bytes_left -= std::min(bytes_left, item.read.batches.size_bytes());
+    if (item.read.error != ErrorCode::none || !item.read.acquired.empty()) reads.push_back(std::move(item));
   }
-  co_return found;
+  co_return reads;
 }
 
 // Adds the current leader for a client that contacted the wrong broker.
-template <class Response, class PartitionAnswer>
-void name_leader(const RequestContext& context, const SharePlace& place, ErrorCode error, Response& response,
-                 PartitionAnswer& answer) {
-  add_leader_hint(context, context.image()->find_topic(place.topic_id), place.partition, error, response, answer);
+template <class Response, class PartitionResponse>
+void add_share_leader_hint(const RequestContext& context, const TopicIdPartition& topic_partition, ErrorCode error,
+                           Response& response, PartitionResponse& partition_response) {
+  add_leader_hint(context, context.image()->find_topic(topic_partition.topic_id), topic_partition.partition, error,
+                  response, partition_response);
 }
 
 // The entries of a response, by partition.
@@ -194,36 +200,36 @@ class PartitionEntries {
   explicit PartitionEntries(Response& response) : topics_(response.responses) {}
 
   // Returns the partition's entry, creating it if needed. The reference is valid until the next call.
-  auto& of(const SharePlace& place) {
-    const auto [topic, is_new_topic] = topic_positions_.try_emplace(place.topic_id, topics_.size());
-    if (is_new_topic) topics_.emplace_back().topic_id = place.topic_id;
+  auto& entry_for(const TopicIdPartition& topic_partition) {
+    const auto [topic, is_new_topic] = topic_positions_.try_emplace(topic_partition.topic_id, topics_.size());
+    if (is_new_topic) topics_.emplace_back().topic_id = topic_partition.topic_id;
     auto& partitions = topics_[topic->second].partitions;
-    const auto [partition, is_new] = positions_.try_emplace(place, partitions.size());
-    if (is_new) partitions.emplace_back().partition_index = place.partition;
+    const auto [partition, is_new] = positions_.try_emplace(topic_partition, partitions.size());
+    if (is_new) partitions.emplace_back().partition_index = topic_partition.partition;
     return partitions[partition->second];
   }
 
  private:
   decltype(Response::responses)& topics_;
   std::map<Uuid, size_t> topic_positions_;
-  std::map<SharePlace, size_t> positions_;
+  std::map<TopicIdPartition, size_t> positions_;
 };
 
 // Validates the group id and member id, and authorizes the caller.
 template <ApiKey api>
-result<void, share::Refusal> check_member(const RequestContext& context, const Gate<api>& gate,
-                                          const std::string& group, const std::string& member) {
-  const auto refuse = [](ErrorCode error, std::string_view reason) {
-    return fail(share::Refusal{error, std::string(reason)});
+result<void, share::ShareError> check_member(const RequestContext& context, const Gate<api>& gate,
+                                             const std::string& group, const std::string& member) {
+  const auto reject = [](ErrorCode error, std::string_view reason) {
+    return fail(share::ShareError{error, std::string(reason)});
   };
-  if (!serves_share_groups(context)) return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (!serves_share_groups(context)) return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (group.empty() || member.empty())
-    return refuse(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
+    return reject(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
   // Each acquired range may store a copy of the member id. Clients normally send UUIDs.
-  if (member.size() > 255) return refuse(ErrorCode::invalid_request, "The member id must not exceed 255 bytes.");
-  if (group.size() > max_committing_group_id_bytes) return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
+  if (member.size() > 255) return reject(ErrorCode::invalid_request, "The member id must not exceed 255 bytes.");
+  if (group.size() > max_committing_group_id_bytes) return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
   if (!gate.template may<Operation::read, ResourceType::group>(group))
-    return refuse(ErrorCode::group_authorization_failed,
+    return reject(ErrorCode::group_authorization_failed,
                   protocol::error_message(ErrorCode::group_authorization_failed));
   return {};
 }
@@ -234,7 +240,7 @@ result<ShareSessionPtr, ErrorCode> open_session(RequestContext& context, const s
   const std::shared_ptr<ConnectionWatch>& watch = context.connection.watch;
   if (watch->closed()) return fail(ErrorCode::share_session_not_found);
   ShareSessions& sessions = context.shard.share_sessions;
-  const bool is_first = !sessions.knows(watch.get());
+  const bool is_first = !sessions.contains(watch.get());
   auto opened = sessions.open(watch.get(), group, member, epoch);
   if (opened && is_first)
     watch->on_close(&sessions, [&sessions, key = watch.get(), readers = &context.broker.share_readers] {
@@ -248,34 +254,34 @@ result<ShareSessionPtr, ErrorCode> open_session(RequestContext& context, const s
 task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch> gate) {
   MOLDAU_DECODE(ShareFetchRequest, request, context);
   ShareFetchResponse response;
-  const auto refuse = [&](ErrorCode error, std::string reason) {
+  const auto reject = [&](ErrorCode error, std::string reason) {
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
   const std::string group = request.group_id.value_or("");
   if (const auto allowed = check_member(context, gate, group, request.member_id.value_or("")); !allowed)
-    co_return refuse(allowed.error().error, allowed.error().message);
-  const bool is_last = request.share_session_epoch == ShareSessions::last_epoch;
-  std::vector<Acknowledged> acknowledged = acknowledgements_in(request);
-  if (request.share_session_epoch == ShareSessions::first_epoch && !acknowledged.empty())
-    co_return refuse(ErrorCode::invalid_request, "The first request of a share session cannot acknowledge records.");
+    co_return reject(allowed.error().error, allowed.error().message);
+  const bool is_last = request.share_session_epoch == ShareSessions::final_epoch;
+  std::vector<PartitionAcknowledgements> acknowledgements = acknowledgements_in(request);
+  if (request.share_session_epoch == ShareSessions::initial_epoch && !acknowledgements.empty())
+    co_return reject(ErrorCode::invalid_request, "The first request of a share session cannot acknowledge records.");
   const auto opened = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
-  if (!opened) co_return refuse(opened.error(), std::string(protocol::error_message(opened.error())));
+  if (!opened) co_return reject(opened.error(), std::string(protocol::error_message(opened.error())));
   ShareSession& session = **opened;
-  if (request.share_session_epoch == ShareSessions::first_epoch)
-    co_await context.broker.share_readers.member_arrives(group);
+  if (request.share_session_epoch == ShareSessions::initial_epoch)
+    co_await context.broker.share_readers.on_member_start(group);
   for (const auto& topic : request.topics)
     for (const auto& partition : topic.partitions)
       if (!session.add({topic.topic_id, partition.partition_index})) {
-        (void)open_session(context, group, session.holder->member, ShareSessions::last_epoch);
-        co_return refuse(ErrorCode::share_session_limit_reached,
+        (void)open_session(context, group, session.holder->member, ShareSessions::final_epoch);
+        co_return reject(ErrorCode::share_session_limit_reached,
                          "The broker has reached its memory limit for partitions in share sessions.");
       }
   for (const auto& topic : request.forgotten_topics_data)
     for (const int32_t partition : topic.partitions) session.remove({topic.topic_id, partition});
 
-  if (!acknowledged.empty()) co_await acknowledge(context, gate, group, session.holder, acknowledged);
-  std::vector<PlaceRead> found;
+  if (!acknowledgements.empty()) co_await acknowledge(context, gate, group, session.holder, acknowledgements);
+  std::vector<SharePartitionRead> reads;
   if (is_last) {
     co_await context.broker.share_readers.release_member(group, session.holder->member);
   } else if (!request.is_renew_ack) {
@@ -283,58 +289,60 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
     const int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
     while (true) {
       // Do not delay acknowledgement results by long polling.
-      const bool may_wait = acknowledged.empty() && shard.now_us() < deadline_us && !session.places().empty() &&
+      const bool may_wait = acknowledgements.empty() && shard.now_us() < deadline_us && !session.partitions().empty() &&
                             !context.connection.watch->closed();
       auto watch = may_wait ? std::make_shared<FetchWatch>(shard) : nullptr;
-      found = co_await read_places(context, gate, request, group, session, watch);
+      reads = co_await read_share_partitions(context, gate, request, group, session, watch);
       // The disconnect may have released the member's locks before these records were acquired. The member will never
       // receive them, so release them too.
       if (context.connection.watch->closed())
         context.broker.share_readers.connection_closed(session.holder->connection, false);
       if (!may_wait) break;
-      if (!found.empty() || context.connection.watch->closed()) {
-        watch->abandon();
+      if (!reads.empty() || context.connection.watch->closed()) {
+        watch->cancel();
         break;
       }
       context.connection.watch->on_close(watch.get(), [watch] { watch->fire(); });
       co_await watch->wait_until(deadline_us);
-      watch->abandon();
+      watch->cancel();
       if (!context.connection.watch->closed()) context.connection.watch->remove(watch.get());
     }
   }
-  if (request.share_session_epoch == ShareSessions::first_epoch) add_empty_reads(request, found);
+  if (request.share_session_epoch == ShareSessions::initial_epoch) add_empty_reads(request, reads);
 
   response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
   PartitionEntries entries(response);
-  for (const Acknowledged& one : acknowledged) {
-    auto& entry = entries.of(one.place);
-    entry.acknowledge_error_code = one.outcome.error;
-    if (one.outcome.error != ErrorCode::none)
-      entry.acknowledge_error_message =
-          one.outcome.message.empty() ? std::string(protocol::error_message(one.outcome.error)) : one.outcome.message;
-    name_leader(context, one.place, one.outcome.error, response, entry);
+  for (const PartitionAcknowledgements& item : acknowledgements) {
+    auto& entry = entries.entry_for(item.topic_partition);
+    entry.acknowledge_error_code = item.outcome.error;
+    if (item.outcome.error != ErrorCode::none)
+      entry.acknowledge_error_message = item.outcome.message.empty()
+                                            ? std::string(protocol::error_message(item.outcome.error))
+                                            : item.outcome.message;
+    add_share_leader_hint(context, item.topic_partition, item.outcome.error, response, entry);
   }
-  std::map<SharePlace, const coordinators::SharedBatches*> with_records;
-  for (const PlaceRead& one : found) {
-    auto& entry = entries.of(one.place);
-    entry.error_code = one.read.error;
-    if (one.read.error != ErrorCode::none)
+  std::map<TopicIdPartition, const coordinators::ShareFetchBatches*> with_records;
+  for (const SharePartitionRead& item : reads) {
+    auto& entry = entries.entry_for(item.topic_partition);
+    entry.error_code = item.read.error;
+    if (item.read.error != ErrorCode::none)
       entry.error_message =
-          one.read.message.empty() ? std::string(protocol::error_message(one.read.error)) : one.read.message;
-    name_leader(context, one.place, one.read.error, response, entry);
-    for (const share::AcquiredRange& range : one.read.acquired) {
+          item.read.message.empty() ? std::string(protocol::error_message(item.read.error)) : item.read.message;
+    add_share_leader_hint(context, item.topic_partition, item.read.error, response, entry);
+    for (const share::AcquiredRange& range : item.read.acquired) {
       auto& acquired = entry.acquired_records.emplace_back();
       acquired.first_offset = range.first_offset;
       acquired.last_offset = range.last_offset;
       acquired.delivery_count = range.delivery_count;
     }
-    if (one.read.batches.size_bytes() > 0) {
-      protocol::Records records(one.read.batches.made);
-      records.deferred_bytes = static_cast<uint32_t>(one.read.batches.range_bytes());
+    if (item.read.batches.size_bytes() > 0) {
+      protocol::Records records(item.read.batches.rebuilt);
+      records.deferred_bytes = static_cast<uint32_t>(item.read.batches.range_bytes());
       entry.records = records;
-      context.shard.count_fetched({one.place.topic_id, one.place.partition}, one.read.batches.size_bytes());
-      session.move_to_end(one.place);
-      with_records.emplace(one.place, &one.read.batches);
+      context.shard.count_fetched({item.topic_partition.topic_id, item.topic_partition.partition},
+                                  item.read.batches.size_bytes());
+      session.move_to_end(item.topic_partition);
+      with_records.emplace(item.topic_partition, &item.read.batches);
     }
   }
   // The reply has one placeholder range per partition with file data, in response order. Expand each into the actual
@@ -342,19 +350,19 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
   Reply reply = make_reply(context, response);
   if (reply.ranges.empty()) co_return reply;
   std::vector<Reply::FileRange> ranges;
-  auto whole = reply.ranges.begin();
+  auto placeholder = reply.ranges.begin();
   for (const auto& topic : response.responses)
     for (const auto& partition : topic.partitions) {
       const auto read = with_records.find({topic.topic_id, partition.partition_index});
       if (read == with_records.end() || read->second->ranges.empty()) continue;
-      const coordinators::SharedBatches& batches = *read->second;
-      MOLDAU_ASSERT(whole != reply.ranges.end() && whole->size_bytes == batches.range_bytes());
-      const size_t begin = whole->after_bytes - batches.made.size();
+      const coordinators::ShareFetchBatches& batches = *read->second;
+      MOLDAU_ASSERT(placeholder != reply.ranges.end() && placeholder->size_bytes == batches.range_bytes());
+      const size_t begin = placeholder->after_bytes - batches.rebuilt.size();
       for (const auto& range : batches.ranges)
         ranges.push_back({begin + range.after_bytes, range.file, range.position, range.size_bytes});
-      ++whole;
+      ++placeholder;
     }
-  MOLDAU_ASSERT(whole == reply.ranges.end());
+  MOLDAU_ASSERT(placeholder == reply.ranges.end());
   reply.ranges = std::move(ranges);
   co_return reply;
 }
@@ -362,31 +370,31 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
 task<Reply> handle_share_acknowledge(RequestContext& context, Gate<ApiKey::share_acknowledge> gate) {
   MOLDAU_DECODE(ShareAcknowledgeRequest, request, context);
   ShareAcknowledgeResponse response;
-  const auto refuse = [&](ErrorCode error, std::string reason) {
+  const auto reject = [&](ErrorCode error, std::string reason) {
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
   const std::string group = request.group_id.value_or("");
   if (const auto allowed = check_member(context, gate, group, request.member_id.value_or("")); !allowed)
-    co_return refuse(allowed.error().error, allowed.error().message);
-  if (request.share_session_epoch == ShareSessions::first_epoch)
-    co_return refuse(ErrorCode::invalid_share_session_epoch, "ShareAcknowledge cannot open a share session.");
+    co_return reject(allowed.error().error, allowed.error().message);
+  if (request.share_session_epoch == ShareSessions::initial_epoch)
+    co_return reject(ErrorCode::invalid_share_session_epoch, "ShareAcknowledge cannot open a share session.");
   const auto opened = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
-  if (!opened) co_return refuse(opened.error(), std::string(protocol::error_message(opened.error())));
+  if (!opened) co_return reject(opened.error(), std::string(protocol::error_message(opened.error())));
   const share::HolderPtr holder = (*opened)->holder;
-  std::vector<Acknowledged> acknowledged = acknowledgements_in(request);
-  co_await acknowledge(context, gate, group, holder, acknowledged);
-  if (request.share_session_epoch == ShareSessions::last_epoch)
+  std::vector<PartitionAcknowledgements> acknowledgements = acknowledgements_in(request);
+  co_await acknowledge(context, gate, group, holder, acknowledgements);
+  if (request.share_session_epoch == ShareSessions::final_epoch)
     co_await context.broker.share_readers.release_member(group, holder->member);
   response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
   PartitionEntries entries(response);
-  for (const Acknowledged& one : acknowledged) {
-    auto& entry = entries.of(one.place);
-    entry.error_code = one.outcome.error;
-    if (one.outcome.error != ErrorCode::none)
-      entry.error_message =
-          one.outcome.message.empty() ? std::string(protocol::error_message(one.outcome.error)) : one.outcome.message;
-    name_leader(context, one.place, one.outcome.error, response, entry);
+  for (const PartitionAcknowledgements& item : acknowledgements) {
+    auto& entry = entries.entry_for(item.topic_partition);
+    entry.error_code = item.outcome.error;
+    if (item.outcome.error != ErrorCode::none)
+      entry.error_message = item.outcome.message.empty() ? std::string(protocol::error_message(item.outcome.error))
+                                                         : item.outcome.message;
+    add_share_leader_hint(context, item.topic_partition, item.outcome.error, response, entry);
   }
   co_return make_reply(context, response);
 }

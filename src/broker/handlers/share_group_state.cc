@@ -18,7 +18,7 @@ using runtime::task;
 template <class Request, class Response, ApiKey api>
 static task<Reply> serve_share_state(RequestContext& context, Gate<api> gate) {
   const auto request = decode_request<Request>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+  if (!request) co_return reject_malformed(context, request.error());
   const auto access = gate.template may_on_cluster<security::Operation::cluster_action>();
   Response response;
   for (const auto& topic : request->topics) {
@@ -26,13 +26,14 @@ static task<Reply> serve_share_state(RequestContext& context, Gate<api> gate) {
     result.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
       if (context.shard.shard.is_turn_long()) co_await runtime::yield();
-      share::StateAnswer answer{.error = protocol::ErrorCode::cluster_authorization_failed, .message = {}, .state = {}};
+      share::StateResult state_result{
+          .error = protocol::ErrorCode::cluster_authorization_failed, .message = {}, .state = {}};
       if (access)
-        answer = co_await context.broker.shares.ask_here(
+        state_result = co_await context.broker.shares.submit_local(
             *access, coordinators::state_request({request->group_id, topic.topic_id, partition.partition}, partition));
-      auto& answered = result.partitions.emplace_back();
-      answered.partition = partition.partition;
-      coordinators::put_answer(answered, answer);
+      auto& partition_result = result.partitions.emplace_back();
+      partition_result.partition = partition.partition;
+      coordinators::fill_partition_result(partition_result, state_result);
     }
   }
   co_return make_reply(context, response);

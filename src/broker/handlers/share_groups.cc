@@ -25,40 +25,40 @@ using security::ResourceType;
 
 task<Reply> handle_share_group_heartbeat(RequestContext& context, Gate<ApiKey::share_group_heartbeat> gate) {
   MOLDAU_DECODE(ShareGroupHeartbeatRequest, request, context);
-  const auto refuse = [&context](ErrorCode error, std::string reason) {
+  const auto reject = [&context](ErrorCode error, std::string reason) {
     protocol::ShareGroupHeartbeatResponse response;
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (!serves_share_groups(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (request.group_id.size() > max_committing_group_id_bytes)
-    co_return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
+    co_return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access)
-    co_return refuse(ErrorCode::group_authorization_failed,
+    co_return reject(ErrorCode::group_authorization_failed,
                      std::string(protocol::error_message(ErrorCode::group_authorization_failed)));
   if (request.subscribed_topic_names)
     for (const std::string& topic : *request.subscribed_topic_names)
       if (!gate.may<Operation::describe, ResourceType::topic>(topic))
-        co_return refuse(ErrorCode::topic_authorization_failed, "Not authorized to describe the topic " + topic + ".");
-  auto answer = co_await ask_coordinator(context, *access, std::move(request));
-  if (!answer) co_return refuse(answer.error(), std::string(protocol::error_message(answer.error())));
-  co_return make_reply(context, std::get<protocol::ShareGroupHeartbeatResponse>(*answer));
+        co_return reject(ErrorCode::topic_authorization_failed, "Not authorized to describe the topic " + topic + ".");
+  auto outcome = co_await call_coordinator(context, *access, std::move(request));
+  if (!outcome) co_return reject(outcome.error(), std::string(protocol::error_message(outcome.error())));
+  co_return make_reply(context, std::get<protocol::ShareGroupHeartbeatResponse>(*outcome));
 }
 
 // Replaces the description with an error if the group uses a topic that the caller may not describe.
-static void hide_secret_topics(protocol::ShareGroupDescribeResponse::DescribedGroup& group,
-                               const Gate<ApiKey::share_group_describe>& gate) {
-  const auto may_know = [&](const std::string& topic) {
+static void hide_unauthorized_topics(protocol::ShareGroupDescribeResponse::DescribedGroup& group,
+                                     const Gate<ApiKey::share_group_describe>& gate) {
+  const auto may_describe = [&](const std::string& topic) {
     return gate.may<Operation::describe, ResourceType::topic>(topic, false).has_value();
   };
-  const bool may_see = std::ranges::all_of(group.members, [&](const auto& member) {
-    return std::ranges::all_of(member.subscribed_topic_names, may_know) &&
-           std::ranges::all_of(member.assignment.topic_partitions, may_know,
-                               [](const auto& one) { return one.topic_name; });
+  const bool is_authorized = std::ranges::all_of(group.members, [&](const auto& member) {
+    return std::ranges::all_of(member.subscribed_topic_names, may_describe) &&
+           std::ranges::all_of(member.assignment.topic_partitions, may_describe,
+                               [](const auto& entry) { return entry.topic_name; });
   });
-  if (may_see) return;
+  if (is_authorized) return;
   set_error(group, ErrorCode::topic_authorization_failed,
             "The described group uses topics that the client is not authorized to describe.");
   group.members.clear();
@@ -67,39 +67,39 @@ static void hide_secret_topics(protocol::ShareGroupDescribeResponse::DescribedGr
 task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::share_group_describe> gate) {
   MOLDAU_DECODE(ShareGroupDescribeRequest, request, context);
   protocol::ShareGroupDescribeResponse response;
-  const auto refuse = [&response](const std::string& group_id, ErrorCode error, std::string reason) {
+  const auto reject = [&response](const std::string& group_id, ErrorCode error, std::string reason) {
     auto& group = response.groups.emplace_back();
     group.group_id = group_id;
     set_error(group, error, std::move(reason));
   };
   if (!serves_share_groups(context)) {
     for (const std::string& group_id : request.group_ids)
-      refuse(group_id, ErrorCode::unsupported_version, share_groups_not_enabled);
+      reject(group_id, ErrorCode::unsupported_version, share_groups_not_enabled);
     co_return make_reply(context, response);
   }
-  const auto sifted = gate.sift<Operation::describe>(request.group_ids, group_resource);
-  for (const std::string& group_id : sifted.denied)
-    refuse(group_id, ErrorCode::group_authorization_failed,
+  const auto filtered = gate.filter_authorized<Operation::describe>(request.group_ids, group_resource);
+  for (const std::string& group_id : filtered.denied)
+    reject(group_id, ErrorCode::group_authorization_failed,
            std::string(protocol::error_message(ErrorCode::group_authorization_failed)));
-  const auto part_of = [](const std::vector<std::string>& ids) {
+  const auto make_request = [](const std::vector<std::string>& ids) {
     protocol::ShareGroupDescribeRequest part;
     part.group_ids = ids;
     return groups::Request(std::move(part));
   };
-  protocol::ResponseBudget budget(context.shard.descriptions);
-  auto parts =
-      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget), request.group_ids, part_of);
+  protocol::ResponseBudget budget(context.shard.describe_pool);
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+                                                                request.group_ids, make_request);
   for (auto& part : parts) {
-    if (!part.answer)
+    if (!part.response)
       for (const std::string& group_id : part.groups)
-        refuse(group_id, part.answer.error(), std::string(protocol::error_message(part.answer.error())));
+        reject(group_id, part.response.error(), std::string(protocol::error_message(part.response.error())));
     else
-      std::ranges::move(std::get<protocol::ShareGroupDescribeResponse>(*part.answer).groups,
+      std::ranges::move(std::get<protocol::ShareGroupDescribeResponse>(*part.response).groups,
                         std::back_inserter(response.groups));
   }
   for (auto& group : response.groups) {
     if (group.error_code != ErrorCode::none) continue;
-    hide_secret_topics(group, gate);
+    hide_unauthorized_topics(group, gate);
     if (request.include_authorized_operations && group.error_code == ErrorCode::none)
       group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
   }
@@ -109,12 +109,11 @@ task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::sh
 // --- offsets ---
 
 // Applies the requested change, if any, and returns the group's initialized share partitions.
-static task<result<groups::SharedTopicMap, ErrorCode>> ask_for_topics(const RequestContext& context,
-                                                                      security::Authorized access,
-                                                                      groups::SharedTopicsRequest request) {
-  auto answer = co_await ask_coordinator(context, access, std::move(request));
-  if (!answer) co_return fail(answer.error());
-  auto& topics = std::get<groups::SharedTopics>(*answer);
+static task<result<groups::ShareGroupTopicMap, ErrorCode>> update_share_topics(
+    const RequestContext& context, security::Authorized access, groups::ShareGroupTopicsRequest request) {
+  auto outcome = co_await call_coordinator(context, access, std::move(request));
+  if (!outcome) co_return fail(outcome.error());
+  auto& topics = std::get<groups::ShareGroupTopicsResponse>(*outcome);
   if (topics.error_code != ErrorCode::none) co_return fail(topics.error_code);
   co_return std::move(topics.topics);
 }
@@ -126,44 +125,44 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
   MOLDAU_DECODE(DescribeShareGroupOffsetsRequest, request, context);
   protocol::DescribeShareGroupOffsetsResponse response;
   const metadata::MetadataImagePtr image = context.image();
-  protocol::ResponseBudget budget(context.shard.descriptions);
-  Repeats<std::string>(1).drop_from(request.groups, [](const auto& group) { return group.group_id; });
-  for (const auto& asked : request.groups) {
+  protocol::ResponseBudget budget(context.shard.describe_pool);
+  DuplicateLimiter<std::string>(1).drop_from(request.groups, [](const auto& group) { return group.group_id; });
+  for (const auto& requested : request.groups) {
     auto& group = response.groups.emplace_back();
-    group.group_id = asked.group_id;
+    group.group_id = requested.group_id;
     if (!serves_share_groups(context)) {
       set_error(group, ErrorCode::unsupported_version, share_groups_not_enabled);
       continue;
     }
-    const auto access = gate.may<Operation::describe, ResourceType::group>(asked.group_id);
+    const auto access = gate.may<Operation::describe, ResourceType::group>(requested.group_id);
     if (!access) {
       set_error(group, ErrorCode::group_authorization_failed);
       continue;
     }
-    result<groups::SharedTopicMap, ErrorCode> known;  // the only use of the group coordinator
-    if (!asked.topics)
-      known = co_await ask_for_topics(context, *access, {.group = asked.group_id, .add = {}, .remove = {}});
+    result<groups::ShareGroupTopicMap, ErrorCode> known;  // the only use of the group coordinator
+    if (!requested.topics)
+      known = co_await update_share_topics(context, *access, {.group = requested.group_id, .add = {}, .remove = {}});
     if (!known) {
       set_error(group, known.error());
       continue;
     }
     // The requested partitions, or all partitions of the group if none are specified.
-    std::map<std::string, std::vector<int32_t>> wanted;
-    if (asked.topics)
-      for (const auto& topic : *asked.topics) wanted[topic.topic_name] = topic.partitions;
+    std::map<std::string, std::vector<int32_t>> partitions_by_topic;
+    if (requested.topics)
+      for (const auto& topic : *requested.topics) partitions_by_topic[topic.topic_name] = topic.partitions;
     else
       for (const auto& [id, topic] : *known)
-        if (image->find_topic(id) != nullptr) wanted[topic.name] = topic.partitions;
+        if (image->find_topic(id) != nullptr) partitions_by_topic[topic.name] = topic.partitions;
     size_t bytes = 0;
-    for (const auto& [name, partitions] : wanted)
+    for (const auto& [name, partitions] : partitions_by_topic)
       bytes += sizeof group.topics[0] + name.size() + partitions.size() * sizeof group.topics[0].partitions[0];
-    if (const ErrorCode excess = budget.take_part(bytes); excess != ErrorCode::none) {
-      set_error(group, excess, protocol::ResponseBudget::explain(excess));
+    if (const ErrorCode budget_error = budget.reserve_part(bytes); budget_error != ErrorCode::none) {
+      set_error(group, budget_error, protocol::ResponseBudget::explain(budget_error));
       continue;
     }
-    for (const auto& [name, partitions] : wanted) {
-      if (!gate.may<Operation::describe, ResourceType::topic>(name, asked.topics.has_value())) {
-        if (!asked.topics) continue;
+    for (const auto& [name, partitions] : partitions_by_topic) {
+      if (!gate.may<Operation::describe, ResourceType::topic>(name, requested.topics.has_value())) {
+        if (!requested.topics) continue;
         auto& topic = group.topics.emplace_back();
         topic.topic_name = name;
         for (const int32_t index : partitions) {
@@ -183,18 +182,18 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
           set_error(partition, ErrorCode::unknown_topic_or_partition);
           continue;
         }
-        const share::StateAnswer answer =
-            co_await context.broker.shares.ask(share::SummarizeState{{asked.group_id, found->id, index}});
-        if (answer.error != ErrorCode::none) {
-          set_error(partition, answer.error);
+        const share::StateResult outcome =
+            co_await context.broker.shares.send(share::SummarizeState{{requested.group_id, found->id, index}});
+        if (outcome.error != ErrorCode::none) {
+          set_error(partition, outcome.error);
           continue;
         }
-        partition.start_offset = answer.state.start_offset;
-        partition.leader_epoch = std::max(answer.state.leader_epoch, 0);
+        partition.start_offset = outcome.state.start_offset;
+        partition.leader_epoch = std::max(outcome.state.leader_epoch, 0);
         const auto end = co_await context.broker.shares.end_offset(name, index);
         if (end && partition.start_offset >= 0)
           partition.lag =
-              std::max<int64_t>(*end - partition.start_offset - std::max(answer.state.delivery_complete_count, 0), 0);
+              std::max<int64_t>(*end - partition.start_offset - std::max(outcome.state.delivery_complete_count, 0), 0);
       }
     }
   }
@@ -204,25 +203,25 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
 task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKey::alter_share_group_offsets> gate) {
   MOLDAU_DECODE(AlterShareGroupOffsetsRequest, request, context);
   protocol::AlterShareGroupOffsetsResponse response;
-  const auto refuse = [&](ErrorCode error, std::string reason) {
+  const auto reject = [&](ErrorCode error, std::string reason) {
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
-  if (request.group_id.empty()) co_return refuse(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
+  if (!serves_share_groups(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.empty()) co_return reject(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
   if (request.group_id.size() > max_committing_group_id_bytes)
-    co_return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
+    co_return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
   const auto access = gate.may<Operation::read, ResourceType::group>(request.group_id);
   if (!access)
-    co_return refuse(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+    co_return reject(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
   const metadata::MetadataImagePtr image = context.image();
-  groups::SharedTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
-  for (const auto& asked : request.topics) {
-    const auto topic = resolve_topic<Operation::read>(gate, *image, asked.topic_name);
+  groups::ShareGroupTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
+  for (const auto& requested : request.topics) {
+    const auto topic = resolve_topic<Operation::read>(gate, *image, requested.topic_name);
     if (!topic || topic->topic == nullptr) continue;
-    groups::SharedTopic& added = change.add[topic->topic->id];
-    added.name = asked.topic_name;
-    for (const auto& partition : asked.partitions)
+    groups::ShareGroupTopic& added = change.add[topic->topic->id];
+    added.name = requested.topic_name;
+    for (const auto& partition : requested.partitions)
       if (topic->has(partition.partition_index)) added.partitions.push_back(partition.partition_index);
   }
   for (auto& [id, added] : change.add) {
@@ -230,27 +229,27 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
     added.partitions.erase(std::ranges::unique(added.partitions).begin(), added.partitions.end());
   }
   // This fails if the group has members.
-  const auto changed = co_await ask_for_topics(context, *access, std::move(change));
-  if (!changed) co_return refuse(changed.error(), reason_of(changed.error()));
-  for (const auto& asked : request.topics) {
-    auto& answered = response.responses.emplace_back();
-    answered.topic_name = asked.topic_name;
-    const auto topic = resolve_topic<Operation::read>(gate, *image, asked.topic_name);
-    if (topic && topic->topic != nullptr) answered.topic_id = topic->topic->id;
-    for (const auto& partition : asked.partitions) {
-      auto& result = answered.partitions.emplace_back();
+  const auto changed = co_await update_share_topics(context, *access, std::move(change));
+  if (!changed) co_return reject(changed.error(), reason_of(changed.error()));
+  for (const auto& requested : request.topics) {
+    auto& topic_response = response.responses.emplace_back();
+    topic_response.topic_name = requested.topic_name;
+    const auto topic = resolve_topic<Operation::read>(gate, *image, requested.topic_name);
+    if (topic && topic->topic != nullptr) topic_response.topic_id = topic->topic->id;
+    for (const auto& partition : requested.partitions) {
+      auto& result = topic_response.partitions.emplace_back();
       result.partition_index = partition.partition_index;
       if (!topic || !topic->has(partition.partition_index)) {
         set_error(result, topic ? ErrorCode::unknown_topic_or_partition : topic.error());
         continue;
       }
       const share::StateKey key{request.group_id, topic->topic->id, partition.partition_index};
-      const share::StateAnswer before = co_await context.broker.shares.ask(share::SummarizeState{key});
-      const share::StateAnswer answer = before.error != ErrorCode::none
-                                            ? before
-                                            : co_await context.broker.shares.ask(share::InitializeState{
-                                                  key, before.state.state_epoch + 1, partition.start_offset});
-      if (answer.error != ErrorCode::none) set_error(result, answer.error);
+      const share::StateResult before = co_await context.broker.shares.send(share::SummarizeState{key});
+      const share::StateResult outcome = before.error != ErrorCode::none
+                                             ? before
+                                             : co_await context.broker.shares.send(share::InitializeState{
+                                                   key, before.state.state_epoch + 1, partition.start_offset});
+      if (outcome.error != ErrorCode::none) set_error(result, outcome.error);
     }
   }
   co_return make_reply(context, response);
@@ -259,41 +258,41 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
 task<Reply> handle_delete_share_group_offsets(RequestContext& context, Gate<ApiKey::delete_share_group_offsets> gate) {
   MOLDAU_DECODE(DeleteShareGroupOffsetsRequest, request, context);
   protocol::DeleteShareGroupOffsetsResponse response;
-  const auto refuse = [&](ErrorCode error, std::string reason) {
+  const auto reject = [&](ErrorCode error, std::string reason) {
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
-  if (request.group_id.empty()) co_return refuse(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
+  if (!serves_share_groups(context)) co_return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.empty()) co_return reject(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
   const auto access = gate.may<Operation::delete_, ResourceType::group>(request.group_id);
   if (!access)
-    co_return refuse(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+    co_return reject(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
   const metadata::MetadataImagePtr image = context.image();
-  groups::SharedTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
-  for (const auto& asked : request.topics) {
-    auto& answered = response.responses.emplace_back();
-    answered.topic_name = asked.topic_name;
-    const auto topic = resolve_topic<Operation::read>(gate, *image, asked.topic_name);
+  groups::ShareGroupTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
+  for (const auto& requested : request.topics) {
+    auto& topic_response = response.responses.emplace_back();
+    topic_response.topic_name = requested.topic_name;
+    const auto topic = resolve_topic<Operation::read>(gate, *image, requested.topic_name);
     if (!topic || topic->topic == nullptr) {
-      set_error(answered, topic ? ErrorCode::unknown_topic_or_partition : topic.error());
+      set_error(topic_response, topic ? ErrorCode::unknown_topic_or_partition : topic.error());
       continue;
     }
-    answered.topic_id = topic->topic->id;
+    topic_response.topic_id = topic->topic->id;
     change.remove.push_back(topic->topic->id);
   }
-  if (const auto changed = co_await ask_for_topics(context, *access, std::move(change)); !changed) {
+  if (const auto changed = co_await update_share_topics(context, *access, std::move(change)); !changed) {
     response.responses.clear();
-    co_return refuse(changed.error(), reason_of(changed.error()));
+    co_return reject(changed.error(), reason_of(changed.error()));
   }
-  for (auto& answered : response.responses) {
-    const metadata::Topic* topic = image->find_topic(answered.topic_id);
-    if (answered.error_code != ErrorCode::none || topic == nullptr) continue;
+  for (auto& topic_response : response.responses) {
+    const metadata::Topic* topic = image->find_topic(topic_response.topic_id);
+    if (topic_response.error_code != ErrorCode::none || topic == nullptr) continue;
     // Delete all partitions, because an earlier request may have failed partway.
     for (const metadata::Partition& partition : topic->partitions) {
-      const share::StateAnswer answer =
-          co_await context.broker.shares.ask(share::DeleteState{{request.group_id, topic->id, partition.index}});
-      if (answer.error == ErrorCode::none) continue;
-      set_error(answered, answer.error);
+      const share::StateResult outcome =
+          co_await context.broker.shares.send(share::DeleteState{{request.group_id, topic->id, partition.index}});
+      if (outcome.error == ErrorCode::none) continue;
+      set_error(topic_response, outcome.error);
       break;
     }
   }

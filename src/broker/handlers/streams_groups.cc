@@ -37,41 +37,41 @@ static std::string message_of(ErrorCode error) { return std::string(protocol::er
 template <class Topology>
 static std::set<std::string> topics_of(const Topology& subtopologies) {
   std::set<std::string> topics;
-  for (const auto& one : subtopologies) {
-    topics.insert(one.source_topics.begin(), one.source_topics.end());
-    topics.insert(one.repartition_sink_topics.begin(), one.repartition_sink_topics.end());
-    for (const auto& topic : one.repartition_source_topics) topics.insert(topic.name);
-    for (const auto& topic : one.state_changelog_topics) topics.insert(topic.name);
+  for (const auto& subtopology : subtopologies) {
+    topics.insert(subtopology.source_topics.begin(), subtopology.source_topics.end());
+    topics.insert(subtopology.repartition_sink_topics.begin(), subtopology.repartition_sink_topics.end());
+    for (const auto& topic : subtopology.repartition_source_topics) topics.insert(topic.name);
+    for (const auto& topic : subtopology.state_changelog_topics) topics.insert(topic.name);
   }
   return topics;
 }
 
-struct Refused {
+struct TopologyError {
   ErrorCode error = ErrorCode::none;
   std::string reason;
 };
 
-static std::optional<Refused> check_topology(const protocol::StreamsGroupHeartbeatRequest& request,
-                                             const HeartbeatGate& gate) {
+static std::optional<TopologyError> check_topology(const protocol::StreamsGroupHeartbeatRequest& request,
+                                                   const HeartbeatGate& gate) {
   if (!request.topology) return std::nullopt;
   const std::set<std::string> topics = topics_of(request.topology->subtopologies);
-  const auto those = [&](auto is_bad) {
+  const auto topics_matching = [&](auto is_bad) {
     std::vector<std::string> bad;
     std::ranges::copy_if(topics, std::back_inserter(bad), is_bad);
     return bad;
   };
-  if (const auto internal = those(protocol::is_internal_topic); !internal.empty())
-    return Refused{ErrorCode::streams_invalid_topology,
-                   fmt::format("Use of Kafka internal topics {} in a Kafka Streams topology is prohibited.",
-                               fmt::join(internal, ","))};
+  if (const auto internal = topics_matching(protocol::is_internal_topic); !internal.empty())
+    return TopologyError{ErrorCode::streams_invalid_topology,
+                         fmt::format("Use of Kafka internal topics {} in a Kafka Streams topology is prohibited.",
+                                     fmt::join(internal, ","))};
   if (const auto invalid =
-          those([](const std::string& name) { return protocol::invalid_topic_name(name).has_value(); });
+          topics_matching([](const std::string& name) { return protocol::invalid_topic_name(name).has_value(); });
       !invalid.empty())
-    return Refused{ErrorCode::streams_invalid_topology,
-                   fmt::format("Topic names {} are not valid topic names.", fmt::join(invalid, ","))};
+    return TopologyError{ErrorCode::streams_invalid_topology,
+                         fmt::format("Topic names {} are not valid topic names.", fmt::join(invalid, ","))};
   for (const std::string& topic : topics)
     if (!gate.may<Operation::describe, ResourceType::topic>(topic))
-      return Refused{ErrorCode::topic_authorization_failed, message_of(ErrorCode::topic_authorization_failed)};
+      return TopologyError{ErrorCode::topic_authorization_failed, message_of(ErrorCode::topic_authorization_failed)};
   return std::nullopt;
 }
 
@@ -87,16 +87,17 @@ static task<void> create_topics(RequestContext& context, const HeartbeatGate& ga
                                 protocol::StreamsGroupHeartbeatResponse& response) {
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
   if (!access) {
-    auto sifted = gate.sift<Operation::create>(missing, [](const auto& topic) -> std::optional<security::Resource> {
-      return security::Resource{ResourceType::topic, topic.name};
-    });
-    if (!sifted.denied.empty()) {
+    auto filtered =
+        gate.filter_authorized<Operation::create>(missing, [](const auto& topic) -> std::optional<security::Resource> {
+          return security::Resource{ResourceType::topic, topic.name};
+        });
+    if (!filtered.denied.empty()) {
       std::vector<std::string> names;
-      for (const auto& topic : sifted.denied) names.push_back(topic.name);
+      for (const auto& topic : filtered.denied) names.push_back(topic.name);
       add_detail(response, fmt::format("; Unauthorized to CREATE on topics {}.", fmt::join(names, ", ")));
       co_return;
     }
-    access = sifted.kept;
+    access = filtered.kept;
   }
   for (const auto& topic : missing)
     if (const auto denial = schedule_denial(gate, topic.configs)) {
@@ -107,50 +108,51 @@ static task<void> create_topics(RequestContext& context, const HeartbeatGate& ga
   request.topics = std::move(missing);
   constexpr int16_t version = 7;
   const controller::Requester requester{context.connection.principal.name, context.client_id};
-  const auto created = co_await context.broker.controller.ask(*access, std::move(request), version, &requester);
-  std::vector<std::string> problems;
+  const auto created = co_await context.broker.controller.send(*access, std::move(request), version, &requester);
+  std::vector<std::string> errors;
   for (const auto& topic : created.topics) {
     if (topic.error_code == ErrorCode::none)
       log_info("created topic {} with {} partitions for a streams application", topic.name, topic.num_partitions);
     else if (topic.error_code != ErrorCode::topic_already_exists)
-      problems.push_back(
-          fmt::format("{} ({})", topic.name, topic.error_message.value_or(message_of(topic.error_code))));
+      errors.push_back(fmt::format("{} ({})", topic.name, topic.error_message.value_or(message_of(topic.error_code))));
   }
-  if (problems.empty()) co_return;
-  constexpr size_t shown = 3;
-  const std::string more = problems.size() > shown ? fmt::format(" and {} more", problems.size() - shown) : "";
-  problems.resize(std::min(problems.size(), shown));
-  add_detail(response, fmt::format("; Creation failed: {}{}.", fmt::join(problems, ", "), more));
+  if (errors.empty()) co_return;
+  constexpr size_t max_shown = 3;
+  const std::string more = errors.size() > max_shown ? fmt::format(" and {} more", errors.size() - max_shown) : "";
+  errors.resize(std::min(errors.size(), max_shown));
+  add_detail(response, fmt::format("; Creation failed: {}{}.", fmt::join(errors, ", "), more));
 }
 
 task<Reply> handle_streams_group_heartbeat(RequestContext& context, HeartbeatGate gate) {
   MOLDAU_DECODE(StreamsGroupHeartbeatRequest, request, context);
-  const auto refuse = [&context](ErrorCode error, std::string reason) {
+  const auto reject = [&context](ErrorCode error, std::string reason) {
     protocol::StreamsGroupHeartbeatResponse response;
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_streams_groups(context)) co_return refuse(ErrorCode::unsupported_version, streams_not_enabled);
+  if (!serves_streams_groups(context)) co_return reject(ErrorCode::unsupported_version, streams_not_enabled);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access)
-    co_return refuse(ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));
-  if (auto refused = check_topology(request, gate)) co_return refuse(refused->error, std::move(refused->reason));
-  auto answer = co_await ask_coordinator(context, *access, std::move(request));
-  if (!answer) co_return refuse(answer.error(), message_of(answer.error()));
-  auto& [response, missing] = std::get<groups::StreamsHeartbeatAnswer>(*answer);
+    co_return reject(ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));
+  if (auto topology_error = check_topology(request, gate))
+    co_return reject(topology_error->error, std::move(topology_error->reason));
+  auto outcome = co_await call_coordinator(context, *access, std::move(request));
+  if (!outcome) co_return reject(outcome.error(), message_of(outcome.error()));
+  auto& [response, missing] = std::get<groups::StreamsHeartbeatResult>(*outcome);
   if (!missing.empty()) co_await create_topics(context, gate, std::move(missing), response);
   co_return make_reply(context, response);
 }
 
 // Replaces the description with an error if the group uses a topic that the caller may not describe.
-static void hide_secret_topics(protocol::StreamsGroupDescribeResponse::DescribedGroup& group,
-                               const Gate<ApiKey::streams_group_describe>& gate) {
+static void hide_unauthorized_topics(protocol::StreamsGroupDescribeResponse::DescribedGroup& group,
+                                     const Gate<ApiKey::streams_group_describe>& gate) {
   if (!group.topology || !group.topology->subtopologies) return;
-  const bool may_see = std::ranges::all_of(topics_of(*group.topology->subtopologies), [&](const std::string& topic) {
-    return gate.may<Operation::describe, ResourceType::topic>(topic, false).has_value();
-  });
-  if (may_see) return;
+  const bool is_authorized =
+      std::ranges::all_of(topics_of(*group.topology->subtopologies), [&](const std::string& topic) {
+        return gate.may<Operation::describe, ResourceType::topic>(topic, false).has_value();
+      });
+  if (is_authorized) return;
   const std::string group_id = group.group_id;
   group = {};
   group.group_id = group_id;
@@ -161,39 +163,39 @@ static void hide_secret_topics(protocol::StreamsGroupDescribeResponse::Described
 task<Reply> handle_streams_group_describe(RequestContext& context, Gate<ApiKey::streams_group_describe> gate) {
   MOLDAU_DECODE(StreamsGroupDescribeRequest, request, context);
   protocol::StreamsGroupDescribeResponse response;
-  const auto refuse = [&response](const std::string& group_id, ErrorCode error, std::string reason) {
+  const auto reject = [&response](const std::string& group_id, ErrorCode error, std::string reason) {
     auto& group = response.groups.emplace_back();
     group.group_id = group_id;
     set_error(group, error, std::move(reason));
   };
   if (!serves_streams_groups(context)) {
     for (const std::string& group_id : request.group_ids)
-      refuse(group_id, ErrorCode::unsupported_version, streams_not_enabled);
+      reject(group_id, ErrorCode::unsupported_version, streams_not_enabled);
     co_return make_reply(context, response);
   }
-  const auto sifted = gate.sift<Operation::describe>(request.group_ids, group_resource);
-  for (const std::string& group_id : sifted.denied)
-    refuse(group_id, ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));
-  const auto part_of = [&request](const std::vector<std::string>& ids) {
+  const auto filtered = gate.filter_authorized<Operation::describe>(request.group_ids, group_resource);
+  for (const std::string& group_id : filtered.denied)
+    reject(group_id, ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));
+  const auto make_request = [&request](const std::vector<std::string>& ids) {
     protocol::StreamsGroupDescribeRequest part;
     part.group_ids = ids;
     part.include_topology_description = request.include_topology_description;
     return groups::Request(std::move(part));
   };
-  protocol::ResponseBudget budget(context.shard.descriptions);
-  auto parts =
-      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget), request.group_ids, part_of);
+  protocol::ResponseBudget budget(context.shard.describe_pool);
+  auto parts = co_await context.broker.groups.submit_for_groups(filtered.kept, call_of(context, &budget),
+                                                                request.group_ids, make_request);
   for (auto& part : parts) {
-    if (!part.answer)
+    if (!part.response)
       for (const std::string& group_id : part.groups)
-        refuse(group_id, part.answer.error(), message_of(part.answer.error()));
+        reject(group_id, part.response.error(), message_of(part.response.error()));
     else
-      std::ranges::move(std::get<protocol::StreamsGroupDescribeResponse>(*part.answer).groups,
+      std::ranges::move(std::get<protocol::StreamsGroupDescribeResponse>(*part.response).groups,
                         std::back_inserter(response.groups));
   }
   for (auto& group : response.groups) {
     if (group.error_code != ErrorCode::none) continue;
-    hide_secret_topics(group, gate);
+    hide_unauthorized_topics(group, gate);
     if (request.include_authorized_operations && group.error_code == ErrorCode::none)
       group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
   }

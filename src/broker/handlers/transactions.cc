@@ -19,11 +19,11 @@ using runtime::task;
 using security::Authorized;
 using security::Operation;
 using security::ResourceType;
-using transactions::Answer;
+using transactions::TransactionResult;
 
 namespace {
 
-constexpr int16_t first_version_of_brokers = 4;  // AddPartitionsToTxn v4+ is inter-broker (KIP-890)
+constexpr int16_t first_inter_broker_version = 4;  // AddPartitionsToTxn v4+ is inter-broker (KIP-890)
 
 using TxnTopics = std::vector<protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTopic>;
 using TxnTopicResults = std::vector<protocol::AddPartitionsToTxnResponse::AddPartitionsToTxnTopicResult>;
@@ -49,53 +49,55 @@ TxnTopicResults results_of(const TxnTopics& topics, const auto& error_of) {
 }
 
 // If any partition fails validation, none is added, and the valid ones get OPERATION_NOT_ATTEMPTED.
-std::optional<TxnTopicResults> refuse(const TxnTopics& topics, const auto& error_of) {
-  const TxnTopicResults judged = results_of(topics, error_of);
-  const bool is_good = std::ranges::all_of(judged, [](const auto& topic) {
+std::optional<TxnTopicResults> reject(const TxnTopics& topics, const auto& error_of) {
+  const TxnTopicResults results = results_of(topics, error_of);
+  const bool all_valid = std::ranges::all_of(results, [](const auto& topic) {
     return std::ranges::all_of(topic.results_by_partition,
-                               [](const auto& one) { return one.partition_error_code == ErrorCode::none; });
+                               [](const auto& entry) { return entry.partition_error_code == ErrorCode::none; });
   });
-  if (is_good) return std::nullopt;
+  if (all_valid) return std::nullopt;
   return results_of(topics, [&](const std::string& topic, int32_t partition) {
     const ErrorCode error = error_of(topic, partition);
     return error == ErrorCode::none ? ErrorCode::operation_not_attempted : error;
   });
 }
 
-ErrorCode existence_of(const metadata::MetadataImage& image, const std::string& topic, int32_t partition) {
+ErrorCode check_partition_exists(const metadata::MetadataImage& image, const std::string& topic, int32_t partition) {
   const metadata::Topic* found = image.find_topic(topic);
   return found != nullptr && found->find(partition) != nullptr ? ErrorCode::none
                                                                : ErrorCode::unknown_topic_or_partition;
 }
 
-task<Answer> ask(Broker& broker, Authorized access, std::string transactional_id, transactions::Request request) {
-  if (transactional_id.empty()) co_return Answer{.error = ErrorCode::invalid_request};
-  const auto answer = co_await broker.transactions.ask(access, std::move(transactional_id), std::move(request));
-  co_return answer ? std::get<Answer>(*answer) : Answer{.error = answer.error()};
+task<TransactionResult> call_txn_coordinator(Broker& broker, Authorized access, std::string transactional_id,
+                                             transactions::Request request) {
+  if (transactional_id.empty()) co_return TransactionResult{.error = ErrorCode::invalid_request};
+  const auto outcome = co_await broker.transactions.submit(access, std::move(transactional_id), std::move(request));
+  co_return outcome ? std::get<TransactionResult>(*outcome) : TransactionResult{.error = outcome.error()};
 }
 
 // Clients that predate PRODUCER_FENCED (KIP-588) expect INVALID_PRODUCER_EPOCH.
-ErrorCode for_client(ErrorCode error, bool knows_fencing) {
-  return error == ErrorCode::producer_fenced && !knows_fencing ? ErrorCode::invalid_producer_epoch : error;
+ErrorCode to_client_error(ErrorCode error, bool supports_producer_fenced) {
+  return error == ErrorCode::producer_fenced && !supports_producer_fenced ? ErrorCode::invalid_producer_epoch : error;
 }
 
 task<TxnTopicResults> add_for_broker(Broker& broker, Authorized access,
-                                     protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction asked,
+                                     protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction requested,
                                      metadata::MetadataImagePtr image) {
-  const auto judge = [&](const std::string& topic, int32_t partition) {
-    return existence_of(*image, topic, partition);
+  const auto validate = [&](const std::string& topic, int32_t partition) {
+    return check_partition_exists(*image, topic, partition);
   };
-  if (auto refused = refuse(asked.topics, judge)) co_return std::move(*refused);
-  const transactions::Producer producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
-  transactions::Partitions partitions = partitions_of(asked.topics);
+  if (auto errors = reject(requested.topics, validate)) co_return std::move(*errors);
+  const transactions::Producer producer{ProducerId(requested.producer_id), ProducerEpoch(requested.producer_epoch)};
+  transactions::Partitions partitions = partitions_of(requested.topics);
   transactions::Request request =
-      transactions::VerifyPartitions{asked.transactional_id, producer, std::move(partitions)};
-  if (!asked.verify_only)
-    request = transactions::AddPartitions{asked.transactional_id, producer, partitions_of(asked.topics),
+      transactions::VerifyPartitions{requested.transactional_id, producer, std::move(partitions)};
+  if (!requested.verify_only)
+    request = transactions::AddPartitions{requested.transactional_id, producer, partitions_of(requested.topics),
                                           transactions::version_with_epoch_bump};
-  const Answer answer = co_await ask(broker, access, asked.transactional_id, std::move(request));
-  co_return results_of(asked.topics, [&answer](const std::string& topic, int32_t partition) {
-    return answer.missing.contains({topic, partition}) ? ErrorCode::transaction_abortable : answer.error;
+  const TransactionResult outcome =
+      co_await call_txn_coordinator(broker, access, requested.transactional_id, std::move(request));
+  co_return results_of(requested.topics, [&outcome](const std::string& topic, int32_t partition) {
+    return outcome.missing.contains({topic, partition}) ? ErrorCode::transaction_abortable : outcome.error;
   });
 }
 
@@ -105,7 +107,7 @@ task<Reply> handle_add_partitions_to_txn(RequestContext& context, Gate<ApiKey::a
   MOLDAU_DECODE(AddPartitionsToTxnRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
   protocol::AddPartitionsToTxnResponse response;
-  if (context.version >= first_version_of_brokers) {
+  if (context.version >= first_inter_broker_version) {
     const auto access = gate.may_on_cluster<Operation::cluster_action>();
     if (!access) {
       response.error_code = ErrorCode::cluster_authorization_failed;
@@ -117,30 +119,31 @@ task<Reply> handle_add_partitions_to_txn(RequestContext& context, Gate<ApiKey::a
       result.transactional_id = request.transactions[i].transactional_id;
       result.topic_results = co_await add_for_broker(context.broker, *access, request.transactions[i], image);
     };
-    runtime::Scope adding;
-    for (size_t i = 0; i < request.transactions.size(); ++i) adding.spawn(add(i));
-    co_await adding.join();
+    runtime::Scope scope;
+    for (size_t i = 0; i < request.transactions.size(); ++i) scope.spawn(add(i));
+    co_await scope.join();
     co_return make_reply(context, response);
   }
   const TxnTopics& topics = request.v3_and_below_topics;
   const std::string& transactional_id = request.v3_and_below_transactional_id;
   const auto access = gate.may<Operation::write, ResourceType::transactional_id>(transactional_id);
-  auto refused = refuse(topics, [&](const std::string& topic, int32_t partition) {
+  auto errors = reject(topics, [&](const std::string& topic, int32_t partition) {
     if (!access) return ErrorCode::transactional_id_authorization_failed;
     if (!gate.may<Operation::write, ResourceType::topic>(topic)) return ErrorCode::topic_authorization_failed;
-    return existence_of(*image, topic, partition);
+    return check_partition_exists(*image, topic, partition);
   });
-  if (refused || !access) {
-    if (refused) response.results_by_topic_v3_and_below = std::move(*refused);
+  if (errors || !access) {
+    if (errors) response.results_by_topic_v3_and_below = std::move(*errors);
     co_return make_reply(context, response);
   }
-  const Answer answer = co_await ask(context.broker, *access, transactional_id,
-                                     transactions::AddPartitions{transactional_id,
-                                                                 {ProducerId(request.v3_and_below_producer_id),
-                                                                  ProducerEpoch(request.v3_and_below_producer_epoch)},
-                                                                 partitions_of(topics)});
-  response.results_by_topic_v3_and_below =
-      results_of(topics, [&](const std::string&, int32_t) { return for_client(answer.error, context.version >= 2); });
+  const TransactionResult outcome = co_await call_txn_coordinator(
+      context.broker, *access, transactional_id,
+      transactions::AddPartitions{
+          transactional_id,
+          {ProducerId(request.v3_and_below_producer_id), ProducerEpoch(request.v3_and_below_producer_epoch)},
+          partitions_of(topics)});
+  response.results_by_topic_v3_and_below = results_of(
+      topics, [&](const std::string&, int32_t) { return to_client_error(outcome.error, context.version >= 2); });
   co_return make_reply(context, response);
 }
 
@@ -161,14 +164,14 @@ task<Reply> handle_add_offsets_to_txn(RequestContext& context, Gate<ApiKey::add_
     co_await create_missing_topics(context.broker, {std::string(protocol::offsets_topic)});
   const int32_t partition =
       coordinators::coordinator_partition_of(*context.image(), protocol::offsets_topic, request.group_id);
-  Answer answer{.error = ErrorCode::coordinator_not_available};
+  TransactionResult outcome{.error = ErrorCode::coordinator_not_available};
   if (partition >= 0)
-    answer = co_await ask(
+    outcome = co_await call_txn_coordinator(
         context.broker, *access, request.transactional_id,
         transactions::AddPartitions{request.transactional_id,
                                     {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)},
                                     {{std::string(protocol::offsets_topic), partition}}});
-  response.error_code = for_client(answer.error, context.version >= 2);
+  response.error_code = to_client_error(outcome.error, context.version >= 2);
   co_return make_reply(context, response);
 }
 
@@ -181,17 +184,18 @@ task<Reply> handle_end_txn(RequestContext& context, Gate<ApiKey::end_txn> gate) 
     response.error_code = ErrorCode::transactional_id_authorization_failed;
     co_return make_reply(context, response);
   }
-  const bool bumps = context.version >= first_version_with_epoch_bump;
-  const transactions::EndRequest asked{
+  const bool bumps_epoch = context.version >= first_version_with_epoch_bump;
+  const transactions::EndRequest end_request{
       .producer = {ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)},
-      .commits = request.committed,
-      .version = bumps ? transactions::version_with_epoch_bump : int8_t{0}};
-  const Answer answer = co_await ask(context.broker, *access, request.transactional_id,
-                                     transactions::EndTransaction{request.transactional_id, asked});
-  response.error_code = for_client(answer.error, context.version >= 2);
-  if (answer.error == ErrorCode::none) {
-    response.producer_id = answer.producer.id.value();
-    response.producer_epoch = answer.producer.epoch.value();
+      .is_commit = request.committed,
+      .version = bumps_epoch ? transactions::version_with_epoch_bump : int8_t{0}};
+  const TransactionResult outcome =
+      co_await call_txn_coordinator(context.broker, *access, request.transactional_id,
+                                    transactions::EndTransaction{request.transactional_id, end_request});
+  response.error_code = to_client_error(outcome.error, context.version >= 2);
+  if (outcome.error == ErrorCode::none) {
+    response.producer_id = outcome.producer.id.value();
+    response.producer_epoch = outcome.producer.epoch.value();
   }
   co_return make_reply(context, response);
 }

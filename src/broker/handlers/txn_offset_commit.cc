@@ -19,11 +19,12 @@ static constexpr int16_t first_txn_offset_commit_version_by_id = 6;  // KIP-1319
 
 // Extracts the partitions that exist and that the caller may read from `requested`, and adds errors for the others to
 // `response`. The caller must add the results for the extracted partitions.
-static std::vector<TxnCommitTopic> take_known(std::vector<TxnCommitTopic>& asked, bool by_id,
-                                              Gate<ApiKey::txn_offset_commit> gate,
-                                              const metadata::MetadataImage& image, TxnOffsetCommitResponse& response) {
+static std::vector<TxnCommitTopic> extract_known_partitions(std::vector<TxnCommitTopic>& requested, bool by_id,
+                                                            Gate<ApiKey::txn_offset_commit> gate,
+                                                            const metadata::MetadataImage& image,
+                                                            TxnOffsetCommitResponse& response) {
   std::vector<TxnCommitTopic> known;
-  for (TxnCommitTopic& topic : asked) {
+  for (TxnCommitTopic& topic : requested) {
     const metadata::Topic* found = by_id ? image.find_topic(topic.topic_id) : image.find_topic(topic.name);
     const std::string name = found == nullptr ? topic.name : found->name;
     const Uuid id = found == nullptr ? topic.topic_id : found->id;
@@ -32,16 +33,16 @@ static std::vector<TxnCommitTopic> take_known(std::vector<TxnCommitTopic>& asked
     const ErrorCode error = is_unknown_id ? ErrorCode::unknown_topic_id
                             : may_read    ? ErrorCode::unknown_topic_or_partition
                                           : ErrorCode::topic_authorization_failed;
-    TxnCommitTopic taken{.name = name, .topic_id = id};
-    TxnOffsetCommitResponse::TxnOffsetCommitResponseTopic refused{.name = name, .topic_id = id};
+    TxnCommitTopic accepted{.name = name, .topic_id = id};
+    TxnOffsetCommitResponse::TxnOffsetCommitResponseTopic rejected{.name = name, .topic_id = id};
     for (auto& partition : topic.partitions) {
       if (may_read && found != nullptr && found->find(partition.partition_index) != nullptr)
-        taken.partitions.push_back(std::move(partition));
+        accepted.partitions.push_back(std::move(partition));
       else
-        refused.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
+        rejected.partitions.push_back({.partition_index = partition.partition_index, .error_code = error});
     }
-    if (!taken.partitions.empty()) known.push_back(std::move(taken));
-    if (!refused.partitions.empty()) response.topics.push_back(std::move(refused));
+    if (!accepted.partitions.empty()) known.push_back(std::move(accepted));
+    if (!rejected.partitions.empty()) response.topics.push_back(std::move(rejected));
   }
   return known;
 }
@@ -53,29 +54,29 @@ static void add(TxnOffsetCommitResponse& response, TxnOffsetCommitResponse more)
 
 runtime::task<Reply> handle_txn_offset_commit(RequestContext& context, Gate<ApiKey::txn_offset_commit> gate) {
   MOLDAU_DECODE(TxnOffsetCommitRequest, request, context);
-  const auto refuse = [&context](TxnOffsetCommitRequest refused, ErrorCode error) {
-    const groups::Request all = groups::TransactionalCommit{std::move(refused)};
-    return std::get<TxnOffsetCommitResponse>(groups::refuse(all, context.version, error));
+  const auto reject = [&context](TxnOffsetCommitRequest rejected, ErrorCode error) {
+    const groups::Request commit = groups::TransactionalCommit{std::move(rejected)};
+    return std::get<TxnOffsetCommitResponse>(groups::make_error_response(commit, context.version, error));
   };
   if (!gate.may<Operation::write, ResourceType::transactional_id>(request.transactional_id))
-    co_return make_reply(context, refuse(std::move(request), ErrorCode::transactional_id_authorization_failed));
+    co_return make_reply(context, reject(std::move(request), ErrorCode::transactional_id_authorization_failed));
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
-  if (!access) co_return make_reply(context, refuse(std::move(request), ErrorCode::group_authorization_failed));
+  if (!access) co_return make_reply(context, reject(std::move(request), ErrorCode::group_authorization_failed));
   if (group_id.size() > max_committing_group_id_bytes)
-    co_return make_reply(context, refuse(std::move(request), ErrorCode::invalid_group_id));
+    co_return make_reply(context, reject(std::move(request), ErrorCode::invalid_group_id));
   const metadata::MetadataImagePtr image = context.image();
   TxnOffsetCommitResponse response;
-  request.topics =
-      take_known(request.topics, context.version >= first_txn_offset_commit_version_by_id, gate, *image, response);
+  request.topics = extract_known_partitions(request.topics, context.version >= first_txn_offset_commit_version_by_id,
+                                            gate, *image, response);
   if (request.topics.empty()) co_return make_reply(context, response);
   // No transaction can exist without __transaction_state.
   if (image->find_topic(protocol::transaction_state_topic) == nullptr) {
-    add(response, refuse(std::move(request), ErrorCode::coordinator_not_available));
+    add(response, reject(std::move(request), ErrorCode::coordinator_not_available));
     co_return make_reply(context, response);
   }
-  const auto answer = co_await context.broker.groups.commit_in_transaction(*access, call_of(context), request);
-  add(response, answer ? std::get<TxnOffsetCommitResponse>(*answer) : refuse(std::move(request), answer.error()));
+  const auto outcome = co_await context.broker.groups.commit_in_transaction(*access, call_of(context), request);
+  add(response, outcome ? std::get<TxnOffsetCommitResponse>(*outcome) : reject(std::move(request), outcome.error()));
   co_return make_reply(context, response);
 }
 

@@ -13,17 +13,17 @@ namespace moldau::broker {
 runtime::task<Reply> handle_unregister_broker(RequestContext& context, Gate<ApiKey::unregister_broker> gate) {
   MOLDAU_DECODE(UnregisterBrokerRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::alter>();
-  protocol::UnregisterBrokerResponse refused;
+  protocol::UnregisterBrokerResponse error_response;
   if (!access) {
-    set_error(refused, protocol::ErrorCode::cluster_authorization_failed);
-    co_return make_reply(context, refused);
+    set_error(error_response, protocol::ErrorCode::cluster_authorization_failed);
+    co_return make_reply(context, error_response);
   }
   if (request.broker_id == context.broker.config.node_id.value()) {
-    set_error(refused, protocol::ErrorCode::invalid_request,
+    set_error(error_response, protocol::ErrorCode::invalid_request,
               fmt::format("Broker {} is this node, which is running.", request.broker_id));
-    co_return make_reply(context, refused);
+    co_return make_reply(context, error_response);
   }
-  co_return make_reply(context, co_await ask_controller(context, *access, request));
+  co_return make_reply(context, co_await call_controller(context, *access, request));
 }
 
 }  // namespace moldau::broker

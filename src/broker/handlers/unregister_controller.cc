@@ -10,11 +10,11 @@ runtime::task<Reply> handle_unregister_controller(RequestContext& context, Gate<
   MOLDAU_DECODE(UnregisterControllerRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::alter>();
   if (!access) {
-    protocol::UnregisterControllerResponse refused;
-    set_error(refused, protocol::ErrorCode::cluster_authorization_failed);
-    co_return make_reply(context, refused);
+    protocol::UnregisterControllerResponse error_response;
+    set_error(error_response, protocol::ErrorCode::cluster_authorization_failed);
+    co_return make_reply(context, error_response);
   }
-  co_return make_reply(context, co_await ask_controller(context, *access, request));
+  co_return make_reply(context, co_await call_controller(context, *access, request));
 }
 
 }  // namespace moldau::broker

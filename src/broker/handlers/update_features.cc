@@ -9,12 +9,12 @@ runtime::task<Reply> handle_update_features(RequestContext& context, Gate<ApiKey
   MOLDAU_DECODE(UpdateFeaturesRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::alter>();
   if (!access) {
-    protocol::UpdateFeaturesResponse refused;
-    refused.error_code = protocol::ErrorCode::cluster_authorization_failed;
-    refused.error_message = protocol::error_message(protocol::ErrorCode::cluster_authorization_failed);
-    co_return make_reply(context, refused);
+    protocol::UpdateFeaturesResponse error_response;
+    error_response.error_code = protocol::ErrorCode::cluster_authorization_failed;
+    error_response.error_message = protocol::error_message(protocol::ErrorCode::cluster_authorization_failed);
+    co_return make_reply(context, error_response);
   }
-  co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
+  co_return make_reply(context, co_await call_controller(context, *access, std::move(request)));
 }
 
 }  // namespace moldau::broker

@@ -15,10 +15,10 @@ runtime::task<Reply> handle_describe_user_scram_credentials(RequestContext& cont
                                                             Gate<ApiKey::describe_user_scram_credentials> gate) {
   MOLDAU_DECODE(DescribeUserScramCredentialsRequest, request, context);
   if (!gate.may_on_cluster<security::Operation::describe>()) {
-    protocol::DescribeUserScramCredentialsResponse refused;
-    refused.error_code = protocol::ErrorCode::cluster_authorization_failed;
-    refused.error_message = std::nullopt;
-    co_return make_reply(context, refused);
+    protocol::DescribeUserScramCredentialsResponse error_response;
+    error_response.error_code = protocol::ErrorCode::cluster_authorization_failed;
+    error_response.error_message = std::nullopt;
+    co_return make_reply(context, error_response);
   }
   co_return make_reply(context, metadata::describe_scram_credentials(request, *context.image()));
 }
@@ -27,7 +27,7 @@ runtime::task<Reply> handle_alter_user_scram_credentials(RequestContext& context
                                                          Gate<ApiKey::alter_user_scram_credentials> gate) {
   MOLDAU_DECODE(AlterUserScramCredentialsRequest, request, context);
   if (const auto access = gate.may_on_cluster<security::Operation::alter>())
-    co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
+    co_return make_reply(context, co_await call_controller(context, *access, std::move(request)));
   std::set<std::string> users;  // one result per user
   for (const auto& deletion : request.deletions) users.insert(deletion.name);
   for (const auto& upsertion : request.upsertions) users.insert(upsertion.name);

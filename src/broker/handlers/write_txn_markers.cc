@@ -24,7 +24,7 @@ namespace {
 
 // Maps to the errors that Apache Kafka's coordinator handles. Any other error permanently stops its marker sender,
 // except UNSUPPORTED_VERSION, which it treats as success, leaving a hanging transaction.
-ErrorCode for_coordinator(ErrorCode error) {
+ErrorCode to_marker_error(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
     case ErrorCode::unknown_topic_or_partition:
@@ -50,7 +50,8 @@ task<ErrorCode> write_marker(Partition& partition, const TransactionMarker& mark
   const LeaderEpoch epoch(partition.leader_epoch());
   if (partition.is_under_min_isr()) co_return ErrorCode::not_enough_replicas;
   Bytes batch = protocol::marker_batch(marker, partition.log().environment().wall_clock_ms());
-  const auto end = co_await partition.append_own(batch, epoch, {.transaction_version = marker.transaction_version});
+  const auto end =
+      co_await partition.append_internal(batch, epoch, {.transaction_version = marker.transaction_version});
   if (!end) co_return end.error();
   co_return co_await partition.wait_committed(*end, epoch, deadline_us);
 }
@@ -66,7 +67,7 @@ struct MarkerCall {
   ErrorCode* result = nullptr;
 
   [[nodiscard]] task<void> run(Partition& partition) const { return write(*this, partition); }
-  void reject(ErrorCode error) const { *result = for_coordinator(error); }
+  void reject(ErrorCode error) const { *result = to_marker_error(error); }
 
  private:
   // In __consumer_offsets, the group coordinator writes the marker, because it must also complete the pending offsets.
@@ -74,16 +75,16 @@ struct MarkerCall {
     const ErrorCode error = partition.topic() == protocol::offsets_topic
                                 ? co_await call.broker->groups.end_transaction(partition.index(), call.marker)
                                 : co_await write_marker(partition, call.marker, call.deadline_us);
-    *call.result = for_coordinator(error);
+    *call.result = to_marker_error(error);
   }
 };
 
-TransactionMarker marker_of(const protocol::WriteTxnMarkersRequest::WritableTxnMarker& asked) {
-  return {.producer_id = ProducerId(asked.producer_id),
-          .producer_epoch = ProducerEpoch(asked.producer_epoch),
-          .is_commit = asked.transaction_result,
-          .coordinator_epoch = asked.coordinator_epoch,
-          .transaction_version = asked.transaction_version};
+TransactionMarker marker_of(const protocol::WriteTxnMarkersRequest::WritableTxnMarker& requested) {
+  return {.producer_id = ProducerId(requested.producer_id),
+          .producer_epoch = ProducerEpoch(requested.producer_epoch),
+          .is_commit = requested.transaction_result,
+          .coordinator_epoch = requested.coordinator_epoch,
+          .transaction_version = requested.transaction_version};
 }
 
 }  // namespace
@@ -106,30 +107,31 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
   response.markers.resize(request.markers.size());
   std::vector<MarkerCall> calls;
   for (size_t i = 0; i < request.markers.size(); ++i) {
-    auto& asked = request.markers[i];
-    std::erase_if(asked.topics, [](const auto& topic) { return topic.partition_indexes.empty(); });  // as in Kafka
-    response.markers[i].producer_id = asked.producer_id;
-    response.markers[i].topics.resize(asked.topics.size());
-    for (size_t j = 0; j < asked.topics.size(); ++j) {
-      const metadata::Topic* topic = image->find_topic(asked.topics[j].name);
-      auto& answered = response.markers[i].topics[j];
-      answered.name = asked.topics[j].name;
-      answered.partitions.resize(asked.topics[j].partition_indexes.size());
-      for (size_t k = 0; k < answered.partitions.size(); ++k) {
-        auto& answer = answered.partitions[k];
-        answer.partition_index = asked.topics[j].partition_indexes[k];
-        const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(answer.partition_index);
+    auto& requested = request.markers[i];
+    std::erase_if(requested.topics, [](const auto& topic) { return topic.partition_indexes.empty(); });  // as in Kafka
+    response.markers[i].producer_id = requested.producer_id;
+    response.markers[i].topics.resize(requested.topics.size());
+    for (size_t j = 0; j < requested.topics.size(); ++j) {
+      const metadata::Topic* topic = image->find_topic(requested.topics[j].name);
+      auto& topic_response = response.markers[i].topics[j];
+      topic_response.name = requested.topics[j].name;
+      topic_response.partitions.resize(requested.topics[j].partition_indexes.size());
+      for (size_t k = 0; k < topic_response.partitions.size(); ++k) {
+        auto& partition_result = topic_response.partitions[k];
+        partition_result.partition_index = requested.topics[j].partition_indexes[k];
+        const metadata::Partition* partition =
+            topic == nullptr ? nullptr : topic->find(partition_result.partition_index);
         if (partition == nullptr || !partition->has_replica(broker.config.node_id.value()))
-          answer.error_code = ErrorCode::unknown_topic_or_partition;
-        else if (!is_known_epoch(*image, asked.coordinator_epoch))
-          answer.error_code = ErrorCode::not_leader_or_follower;
+          partition_result.error_code = ErrorCode::unknown_topic_or_partition;
+        else if (!is_known_epoch(*image, requested.coordinator_epoch))
+          partition_result.error_code = ErrorCode::not_leader_or_follower;
         else
           calls.push_back({.access = access,
-                           .key = {topic->id, answer.partition_index},
-                           .marker = marker_of(asked),
+                           .key = {topic->id, partition_result.partition_index},
+                           .marker = marker_of(requested),
                            .deadline_us = deadline_us,
                            .broker = &broker,
-                           .result = &answer.error_code});
+                           .result = &partition_result.error_code});
       }
     }
   }
@@ -142,28 +144,29 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
 // only the last and keep waiting for the others.
 static protocol::WriteTxnMarkersResponse by_producer(protocol::WriteTxnMarkersResponse response) {
   protocol::WriteTxnMarkersResponse merged;
-  std::map<int64_t, size_t> places;
+  std::map<int64_t, size_t> positions;
   for (auto& marker : response.markers) {
-    const auto [place, is_new] = places.emplace(marker.producer_id, merged.markers.size());
+    const auto [position, is_new] = positions.emplace(marker.producer_id, merged.markers.size());
     if (is_new)
       merged.markers.push_back(std::move(marker));
     else
-      std::ranges::move(marker.topics, std::back_inserter(merged.markers[place->second].topics));
+      std::ranges::move(marker.topics, std::back_inserter(merged.markers[position->second].topics));
   }
   return merged;
 }
 
-static protocol::WriteTxnMarkersResponse refuse_all(const protocol::WriteTxnMarkersRequest& request, ErrorCode error) {
+static protocol::WriteTxnMarkersResponse reject_all_markers(const protocol::WriteTxnMarkersRequest& request,
+                                                            ErrorCode error) {
   protocol::WriteTxnMarkersResponse response;
-  for (const auto& asked : request.markers) {
-    auto& answered = response.markers.emplace_back();
-    answered.producer_id = asked.producer_id;
-    for (const auto& topic : asked.topics) {
+  for (const auto& requested : request.markers) {
+    auto& marker_result = response.markers.emplace_back();
+    marker_result.producer_id = requested.producer_id;
+    for (const auto& topic : requested.topics) {
       if (topic.partition_indexes.empty()) continue;
-      auto& of_topic = answered.topics.emplace_back();
-      of_topic.name = topic.name;
+      auto& topic_result = marker_result.topics.emplace_back();
+      topic_result.name = topic.name;
       for (const int32_t partition : topic.partition_indexes)
-        of_topic.partitions.push_back({.partition_index = partition, .error_code = error});
+        topic_result.partitions.push_back({.partition_index = partition, .error_code = error});
     }
   }
   return response;
@@ -173,7 +176,8 @@ task<Reply> handle_write_txn_markers(RequestContext& context, Gate<ApiKey::write
   MOLDAU_DECODE(WriteTxnMarkersRequest, request, context);
   auto access = gate.may_on_cluster<Operation::alter>(false);
   if (!access) access = gate.may_on_cluster<Operation::cluster_action>();
-  if (!access) co_return make_reply(context, by_producer(refuse_all(request, ErrorCode::cluster_authorization_failed)));
+  if (!access)
+    co_return make_reply(context, by_producer(reject_all_markers(request, ErrorCode::cluster_authorization_failed)));
   co_return make_reply(context, by_producer(co_await write_markers(context.broker, *access, std::move(request))));
 }
 

@@ -15,7 +15,7 @@ namespace moldau::cli::console {
 namespace {
 
 // The doctor collects state twice, so the observation interval is the minimum response time.
-constexpr doctor::ExaminationOptions examination{
+constexpr doctor::ExaminationOptions examination_options{
     .observation_ms = 2'000, .sample_max_bytes = 8 << 20, .sample_max_ms = 4'000};
 
 task<boost::json::array> directories_of(client::Cluster& cluster, int32_t broker) {
@@ -28,8 +28,8 @@ task<boost::json::array> directories_of(client::Cluster& cluster, int32_t broker
     json.push_back(boost::json::object{{"path", directory.path},
                                        {"offline", directory.error != protocol::ErrorCode::none},
                                        {"size_bytes", size_bytes},
-                                       {"total_bytes", known(directory.total_bytes)},
-                                       {"usable_bytes", known(directory.usable_bytes)}});
+                                       {"total_bytes", number_or_null(directory.total_bytes)},
+                                       {"usable_bytes", number_or_null(directory.usable_bytes)}});
   }
   co_return json;
 }
@@ -41,7 +41,7 @@ std::string_view cause_name(doctor::RebalanceCause cause) {
       return "joined";
     case left:
       return "left";
-    case came_back:
+    case rejoined:
       return "came back";
     case poll_timeout:
       return "poll timeout";
@@ -51,15 +51,15 @@ std::string_view cause_name(doctor::RebalanceCause cause) {
   MOLDAU_UNREACHABLE("unknown rebalance cause");
 }
 
-boost::json::object rebalances_json(const doctor::Facts& facts) {
+boost::json::object rebalances_json(const doctor::ClusterSnapshot& snapshot) {
   boost::json::object by_group;
-  for (const auto& [id, group] : facts.groups) {
+  for (const auto& [id, group] : snapshot.groups) {
     boost::json::array list;
-    for (const doctor::Rebalance& one : doctor::rebalances_of(group))
-      list.push_back(boost::json::object{{"time", one.time_ms},
-                                         {"cause", cause_name(one.cause)},
-                                         {"client", one.member.client_id},
-                                         {"host", one.member.host}});
+    for (const doctor::Rebalance& rebalance : doctor::rebalances_of(group))
+      list.push_back(boost::json::object{{"time", rebalance.time_ms},
+                                         {"cause", cause_name(rebalance.cause)},
+                                         {"client", rebalance.member.client_id},
+                                         {"host", rebalance.member.host}});
     if (!list.empty()) by_group[id] = std::move(list);
   }
   return by_group;
@@ -67,11 +67,11 @@ boost::json::object rebalances_json(const doctor::Facts& facts) {
 
 }  // namespace
 
-task<Reply> show_cluster(client::Cluster& cluster, const Question&) {
-  MOLDAU_CO_TRY(const auto described, co_await client::describe_cluster(cluster));
+task<ApiResult> show_cluster(client::Cluster& cluster, const ApiRequest&) {
+  MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
   const auto quorum = co_await client::describe_quorum(cluster);  // requires a cluster ACL
   boost::json::array brokers;
-  for (const client::BrokerDescription& broker : described.brokers)
+  for (const client::BrokerDescription& broker : description.brokers)
     brokers.push_back(boost::json::object{
         {"broker", broker.id},
         {"host", broker.host},
@@ -79,25 +79,25 @@ task<Reply> show_cluster(client::Cluster& cluster, const Question&) {
         {"rack", broker.rack ? boost::json::value(*broker.rack) : nullptr},
         {"fenced", broker.is_fenced},
         {"directories", broker.is_fenced ? boost::json::array() : co_await directories_of(cluster, broker.id)}});
-  co_return boost::json::value(boost::json::object{{"cluster", described.id},
-                                                   {"controller", quorum ? known(quorum->leader_id) : nullptr},
+  co_return boost::json::value(boost::json::object{{"cluster", description.id},
+                                                   {"controller", quorum ? number_or_null(quorum->leader_id) : nullptr},
                                                    {"brokers", std::move(brokers)}});
 }
 
-task<Reply> show_broker_settings(client::Cluster& cluster, const Question& question) {
+task<ApiResult> show_broker_settings(client::Cluster& cluster, const ApiRequest& request) {
   int32_t id = -1;
-  const std::string& text = question.path[1];
+  const std::string& text = request.path[1];
   if (std::from_chars(text.data(), text.data() + text.size(), id).ec != std::errc())
-    co_return fail(invalid_question("the broker id must be a number"));
-  MOLDAU_CO_TRY(const auto entries, co_await client::configs_of_broker(cluster, id, std::nullopt));
+    co_return fail(bad_request("the broker id must be a number"));
+  MOLDAU_CO_TRY(const auto entries, co_await client::describe_broker_configs(cluster, id, std::nullopt));
   co_return boost::json::value(
       boost::json::object{{"broker", id}, {"settings", settings_json(std::views::values(entries))}});
 }
 
-task<Reply> examine(client::Cluster& cluster, const Question&) {
-  MOLDAU_CO_TRY(const auto facts, co_await doctor::examine(cluster, examination));
-  boost::json::object json = doctor_json(facts, doctor::diagnose(facts));
-  json["rebalances"] = rebalances_json(facts);
+task<ApiResult> examine(client::Cluster& cluster, const ApiRequest&) {
+  MOLDAU_CO_TRY(const auto snapshot, co_await doctor::examine(cluster, examination_options));
+  boost::json::object json = doctor_json(snapshot, doctor::diagnose(snapshot));
+  json["rebalances"] = rebalances_json(snapshot);
   co_return boost::json::value(std::move(json));
 }
 

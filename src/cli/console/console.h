@@ -12,6 +12,7 @@
 namespace moldau::cli::console {
 
 // `node` must outlive the console. The thread starts on the first API request.
-[[nodiscard]] std::unique_ptr<admin::Pages> make_console(server::Node& node, const metadata::LoadedConfig& config);
+[[nodiscard]] std::unique_ptr<admin::PageHandler> make_console(server::Node& node,
+                                                               const metadata::LoadedConfig& config);
 
 }  // namespace moldau::cli::console

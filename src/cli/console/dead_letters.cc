@@ -17,31 +17,31 @@ static void shorten(std::optional<Bytes>& bytes) {
   if (bytes && bytes->size() > shown_bytes) bytes->resize(shown_bytes);
 }
 
-task<Reply> list_dead_letters(client::Cluster& cluster, const Question& question) {
-  constexpr size_t most_letters = 200;
-  DeadLetterReader reader(cluster, question.path[1], client::for_preview({}));
-  MOLDAU_CO_CHECK(co_await reader.begin(question.argument("all") == "1"));
+task<ApiResult> list_dead_letters(client::Cluster& cluster, const ApiRequest& request) {
+  constexpr size_t max_listed = 200;
+  DeadLetterReader reader(cluster, request.path[1], client::for_preview({}));
+  MOLDAU_CO_CHECK(co_await reader.begin(request.query_parameter("all") == "1"));
   boost::json::array shown;
   int64_t count = 0;
   const int64_t deadline_ms = cluster.environment().uptime_ms() + time_limit_ms;
-  while (shown.size() < most_letters) {
-    MOLDAU_CO_TRY(auto letters, co_await reader.read(deadline_ms));
-    if (letters.empty()) break;
-    count += std::ssize(letters);
-    for (client::DeadLetter& letter : letters) {
-      if (shown.size() == most_letters) break;
-      shorten(letter.record.key);
-      shorten(letter.record.value);
-      shown.push_back(letter_json(letter));
+  while (shown.size() < max_listed) {
+    MOLDAU_CO_TRY(auto dead_letters, co_await reader.read(deadline_ms));
+    if (dead_letters.empty()) break;
+    count += std::ssize(dead_letters);
+    for (client::DeadLetter& dead_letter : dead_letters) {
+      if (shown.size() == max_listed) break;
+      shorten(dead_letter.record.key);
+      shorten(dead_letter.record.value);
+      shown.push_back(dead_letter_json(dead_letter));
     }
     if (cluster.environment().uptime_ms() >= deadline_ms) break;
   }
   co_return boost::json::value(boost::json::object{{"count", count + reader.unread()}, {"letters", std::move(shown)}});
 }
 
-task<Reply> send_back_dead_letters(client::Cluster& cluster, const Question& question) {
-  const Resent resent = co_await resend_dead_letters(
-      cluster, question.path[1], {.time_limit_ms = time_limit_ms, .field_max_bytes = client::preview_field_max_bytes});
+task<ApiResult> resend_topic_dead_letters(client::Cluster& cluster, const ApiRequest& request) {
+  const ResendResult resent = co_await resend_dead_letters(
+      cluster, request.path[1], {.time_limit_ms = time_limit_ms, .field_max_bytes = client::preview_field_max_bytes});
   if (resent.error) {
     client::Error error = *resent.error;
     if (resent.records > 0) error.message += fmt::format(". Records resent before the error: {}", resent.records);

@@ -22,60 +22,60 @@ static auto nonempty_parts(std::string_view text, char separator) {
          std::views::filter([](std::string_view part) { return !part.empty(); });
 }
 
-std::optional<Question> read_question(std::string_view method, std::string_view target) {
+std::optional<ApiRequest> parse_api_request(std::string_view method, std::string_view target) {
   constexpr std::string_view prefix = "/api/";
   if (!target.starts_with(prefix)) return std::nullopt;
   target.remove_prefix(prefix.size());
-  Question question{.method = std::string(method)};
+  ApiRequest request{.method = std::string(method)};
   const size_t mark = std::min(target.find('?'), target.size());
   for (const std::string_view part : nonempty_parts(target.substr(0, mark), '/'))
-    question.path.push_back(decode_percent(part, false));
+    request.path.push_back(decode_percent(part, false));
   for (const std::string_view part : nonempty_parts(target.substr(std::min(mark + 1, target.size())), '&')) {
     const size_t equals = std::min(part.find('='), part.size());
-    question.query.insert_or_assign(decode_percent(part.substr(0, equals), true),
-                                    decode_percent(part.substr(std::min(equals + 1, part.size())), true));
+    request.query.insert_or_assign(decode_percent(part.substr(0, equals), true),
+                                   decode_percent(part.substr(std::min(equals + 1, part.size())), true));
   }
-  return question;
+  return request;
 }
 
-std::string_view Question::argument(std::string_view name) const {
+std::string_view ApiRequest::query_parameter(std::string_view name) const {
   const auto found = query.find(name);
   return found == query.end() ? std::string_view() : found->second;
 }
 
-int64_t Question::number(std::string_view name, int64_t otherwise, int64_t least, int64_t most) const {
-  const std::string_view text = argument(name);
-  int64_t number = otherwise;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return otherwise;
-  return std::clamp(number, least, most);
+int64_t ApiRequest::number(std::string_view name, int64_t fallback, int64_t min_value, int64_t max_value) const {
+  const std::string_view body_string = query_parameter(name);
+  int64_t number = fallback;
+  const auto [end, error] = std::from_chars(body_string.data(), body_string.data() + body_string.size(), number);
+  if (error != std::errc() || end != body_string.data() + body_string.size()) return fallback;
+  return std::clamp(number, min_value, max_value);
 }
 
-std::optional<std::string> Question::text(std::string_view name) const {
+std::optional<std::string> ApiRequest::body_string(std::string_view name) const {
   const auto* found = body.if_contains(name);
   if (found == nullptr || !found->is_string()) return std::nullopt;
   return std::string(found->get_string());
 }
 
-client::Error invalid_question(std::string message) {
+client::Error bad_request(std::string message) {
   return {.kind = client::Error::Kind::invalid, .message = std::move(message)};
 }
 
-client_result<std::vector<client::ConfigChange>> changes_in(const Question& question) {
+client_result<std::vector<client::ConfigChange>> parse_config_changes(const ApiRequest& request) {
   std::vector<client::ConfigChange> changes;
-  const auto* settings = question.body.if_contains("settings");
+  const auto* settings = request.body.if_contains("settings");
   if (settings == nullptr) return changes;
-  if (!settings->is_object()) return fail(invalid_question("'settings' must be an object"));
+  if (!settings->is_object()) return fail(bad_request("'settings' must be an object"));
   for (const auto& [name, value] : settings->get_object()) {
     if (!value.is_string() && !value.is_null())
-      return fail(invalid_question(fmt::format("the value of {} must be a string or null", std::string_view(name))));
+      return fail(bad_request(fmt::format("the value of {} must be a string or null", std::string_view(name))));
     changes.push_back({.name = std::string(name),
                        .value = value.is_null() ? std::nullopt : std::optional(std::string(value.get_string()))});
   }
   return changes;
 }
 
-boost::json::value known(int64_t number) {
+boost::json::value number_or_null(int64_t number) {
   return number < 0 ? boost::json::value(nullptr) : boost::json::value(number);
 }
 

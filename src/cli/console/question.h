@@ -18,7 +18,7 @@ namespace moldau::cli::console {
 using client::client_result;
 using client::task;
 
-struct Question {
+struct ApiRequest {
   std::string method;             // GET, POST, ...
   std::vector<std::string> path;  // decoded segments after /api/
   std::map<std::string, std::string, std::less<>> query;
@@ -26,24 +26,24 @@ struct Question {
   std::stop_token cancelled;  // signaled when the client disconnects
 
   // Returns a query parameter, or an empty string if it is missing.
-  [[nodiscard]] std::string_view argument(std::string_view name) const;
+  [[nodiscard]] std::string_view query_parameter(std::string_view name) const;
   // Returns a numeric query parameter clamped to the bounds, or `fallback` if it is missing or malformed.
-  [[nodiscard]] int64_t number(std::string_view name, int64_t otherwise, int64_t least, int64_t most) const;
+  [[nodiscard]] int64_t number(std::string_view name, int64_t fallback, int64_t min_value, int64_t max_value) const;
   // Returns a string field of the body, or null if it is missing or has another type.
-  [[nodiscard]] std::optional<std::string> text(std::string_view name) const;
+  [[nodiscard]] std::optional<std::string> body_string(std::string_view name) const;
 };
 
-using Reply = client_result<boost::json::value>;
+using ApiResult = client_result<boost::json::value>;
 
 // Parses the path and query string. Returns null if the path is not under /api/.
-[[nodiscard]] std::optional<Question> read_question(std::string_view method, std::string_view target);
+[[nodiscard]] std::optional<ApiRequest> parse_api_request(std::string_view method, std::string_view target);
 
-[[nodiscard]] client::Error invalid_question(std::string message);
+[[nodiscard]] client::Error bad_request(std::string message);
 
 // Parses the body's "settings": {"retention.ms": "1000"}. A null value restores the default.
-[[nodiscard]] client_result<std::vector<client::ConfigChange>> changes_in(const Question& question);
+[[nodiscard]] client_result<std::vector<client::ConfigChange>> parse_config_changes(const ApiRequest& request);
 
 // Maps negative numbers, which mean unknown, to JSON null.
-[[nodiscard]] boost::json::value known(int64_t number);
+[[nodiscard]] boost::json::value number_or_null(int64_t number);
 
 }  // namespace moldau::cli::console

@@ -14,7 +14,7 @@ namespace moldau::cli::console {
 struct Session {
   std::string user;
   std::shared_ptr<client::Credentials> credentials;
-  int64_t used_ms = 0;
+  int64_t last_used_ms = 0;
 };
 
 class Sessions {

@@ -29,7 +29,7 @@ struct PartitionSize {
 using Sizes = std::map<TopicPartition, PartitionSize>;
 
 task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
-  cluster.remember(topics);  // do not wait for leaderless partitions
+  cluster.cache_topics(topics);  // do not wait for leaderless partitions
   std::vector<client::OffsetQuery> queries;
   for (const TopicMetadata& topic : topics)
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -49,11 +49,11 @@ task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<To
 
 // Requires a cluster ACL and a response from each leader. Sizes that cannot be fetched stay unknown.
 task<void> add_bytes(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
-  std::map<int32_t, std::vector<TopicPartition>> led;
+  std::map<int32_t, std::vector<TopicPartition>> by_leader;
   for (const TopicMetadata& topic : topics)
     for (size_t i = 0; i < topic.partitions.size(); ++i)
-      led[topic.partitions[i].leader_id].push_back({topic.name, static_cast<int32_t>(i)});
-  for (const auto& [broker, partitions] : led) {
+      by_leader[topic.partitions[i].leader_id].push_back({topic.name, static_cast<int32_t>(i)});
+  for (const auto& [broker, partitions] : by_leader) {
     if (broker < 0) continue;
     const auto directories = co_await client::log_directories_of(cluster, broker);
     if (!directories) continue;
@@ -75,12 +75,12 @@ boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
     const auto found = sizes.find({topic.name, static_cast<int32_t>(i)});
     const PartitionSize size = found == sizes.end() ? PartitionSize{} : found->second;
     partitions.push_back(boost::json::object{{"partition", i},
-                                             {"leader", known(partition.leader_id)},
+                                             {"leader", number_or_null(partition.leader_id)},
                                              {"replicas", list_of(partition.replicas)},
                                              {"isr", list_of(partition.isr)},
-                                             {"start_offset", known(size.start)},
-                                             {"end_offset", known(size.end)},
-                                             {"size_bytes", known(size.bytes)}});
+                                             {"start_offset", number_or_null(size.start)},
+                                             {"end_offset", number_or_null(size.end)},
+                                             {"size_bytes", number_or_null(size.bytes)}});
   }
   return {{"topic", topic.name},
           {"id", topic.id.to_string()},
@@ -90,8 +90,8 @@ boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
 
 // Returns -1 if the field is missing. Clamps so that an out-of-range value cannot wrap around to a valid one.
 template <class Number>
-Number whole_number(const Question& question, std::string_view name) {
-  const auto* found = question.body.if_contains(name);
+Number integer_field(const ApiRequest& request, std::string_view name) {
+  const auto* found = request.body.if_contains(name);
   if (found == nullptr || !found->is_int64()) return -1;
   using Limits = std::numeric_limits<Number>;
   return static_cast<Number>(std::clamp<int64_t>(found->get_int64(), Limits::min(), Limits::max()));
@@ -99,7 +99,7 @@ Number whole_number(const Question& question, std::string_view name) {
 
 }  // namespace
 
-task<Reply> list_topics(client::Cluster& cluster, const Question&) {
+task<ApiResult> list_topics(client::Cluster& cluster, const ApiRequest&) {
   MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
   Sizes sizes;
   MOLDAU_CO_CHECK(co_await add_offsets(cluster, topics, sizes));
@@ -109,8 +109,8 @@ task<Reply> list_topics(client::Cluster& cluster, const Question&) {
   co_return boost::json::value(std::move(list));
 }
 
-task<Reply> show_topic(client::Cluster& cluster, const Question& question) {
-  const std::string name = question.path[1];
+task<ApiResult> show_topic(client::Cluster& cluster, const ApiRequest& request) {
+  const std::string name = request.path[1];
   MOLDAU_CO_TRY(const auto topic, co_await cluster.topic(name, false, false));
   Sizes sizes;
   const std::vector<TopicMetadata> topics{*topic};
@@ -131,31 +131,31 @@ task<Reply> show_topic(client::Cluster& cluster, const Question& question) {
   co_return boost::json::value(std::move(json));
 }
 
-task<Reply> create_topic(client::Cluster& cluster, const Question& question) {
-  const auto name = question.text("topic");
-  if (!name || name->empty()) co_return fail(invalid_question("the topic name is missing"));
+task<ApiResult> create_topic(client::Cluster& cluster, const ApiRequest& request) {
+  const auto name = request.body_string("topic");
+  if (!name || name->empty()) co_return fail(bad_request("the topic name is missing"));
   client::NewTopic topic{.name = *name,
-                         .partitions = whole_number<int32_t>(question, "partitions"),
-                         .replication_factor = whole_number<int16_t>(question, "replication_factor")};
-  MOLDAU_CO_TRY(const auto changes, changes_in(question));
+                         .partitions = integer_field<int32_t>(request, "partitions"),
+                         .replication_factor = integer_field<int16_t>(request, "replication_factor")};
+  MOLDAU_CO_TRY(const auto changes, parse_config_changes(request));
   for (const client::ConfigChange& change : changes)
     if (change.value) topic.configs.emplace_back(change.name, *change.value);
   MOLDAU_CO_CHECK(co_await client::create_topic(cluster, std::move(topic)));
   co_return boost::json::value(boost::json::object{{"topic", *name}});
 }
 
-task<Reply> change_topic(client::Cluster& cluster, const Question& question) {
-  const std::string name = question.path[1];
-  MOLDAU_CO_TRY(auto changes, changes_in(question));
+task<ApiResult> alter_topic(client::Cluster& cluster, const ApiRequest& request) {
+  const std::string name = request.path[1];
+  MOLDAU_CO_TRY(auto changes, parse_config_changes(request));
   if (!changes.empty()) MOLDAU_CO_CHECK(co_await client::alter_topic_configs(cluster, name, std::move(changes), false));
-  if (const auto total = whole_number<int32_t>(question, "partitions"); total >= 0)
+  if (const auto total = integer_field<int32_t>(request, "partitions"); total >= 0)
     MOLDAU_CO_CHECK(co_await client::set_partition_count(cluster, name, total, false));
   co_return boost::json::value(boost::json::object{{"topic", name}});
 }
 
-task<Reply> delete_topic(client::Cluster& cluster, const Question& question) {
-  MOLDAU_CO_CHECK(co_await client::delete_topic(cluster, question.path[1]));
-  co_return boost::json::value(boost::json::object{{"topic", question.path[1]}});
+task<ApiResult> delete_topic(client::Cluster& cluster, const ApiRequest& request) {
+  MOLDAU_CO_CHECK(co_await client::delete_topic(cluster, request.path[1]));
+  co_return boost::json::value(boost::json::object{{"topic", request.path[1]}});
 }
 
 }  // namespace moldau::cli::console

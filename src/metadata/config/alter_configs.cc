@@ -27,7 +27,7 @@ struct Change {
   std::string value;  // empty for remove
 };
 
-constexpr std::size_t value_max_bytes = 32767;
+constexpr std::size_t max_value_bytes = 32767;
 
 std::string_view operation_name(Operation operation) {
   switch (operation) {
@@ -70,7 +70,8 @@ std::vector<std::string> entries(std::string_view list) {
 }
 
 // Applies APPEND or SUBTRACT to a list config; an unset config starts from its default.
-result<std::string, ApiError> changed_list(ResourceType type, const Change& change, const std::string* current) {
+result<std::string, ApiError> apply_list_operation(ResourceType type, const Change& change,
+                                                   const std::string* current) {
   const auto* key = find_key(type, change.name);
   if (!key || key->type != ConfigType::list_)
     return fail(invalid_config(fmt::format("Can't {} to key {} because its type is not LIST.",
@@ -79,11 +80,11 @@ result<std::string, ApiError> changed_list(ResourceType type, const Change& chan
   const auto changed = entries(change.value);
   if (change.operation == Operation::append) {
     std::set<std::string> known(list.begin(), list.end());
-    for (const auto& each : changed)
-      if (known.insert(each).second) list.push_back(each);
+    for (const auto& entry : changed)
+      if (known.insert(entry).second) list.push_back(entry);
   } else {
     std::multiset<std::string> removed(changed.begin(), changed.end());  // each entry removes only its first occurrence
-    std::erase_if(list, [&removed](const std::string& each) { return !removed.extract(each).empty(); });
+    std::erase_if(list, [&removed](const std::string& entry) { return !removed.extract(entry).empty(); });
   }
   return fmt::format("{}", fmt::join(list, ","));
 }
@@ -98,15 +99,15 @@ MetadataRecord config_record(const ConfigResource& resource, std::string name, s
 }
 
 // One request's view of the cluster. Broker layers and topic defaults are derived once.
-class Alteration {
+class ConfigAlterer {
  public:
-  Alteration(const ConfigContext& context, const MetadataImage& image)
+  ConfigAlterer(const ConfigContext& context, const MetadataImage& image)
       : context_(context),
         image_(image),
-        layers_(broker_layers(*context.fixed, image, context.node_id)),
+        layers_(broker_layers(*context.static_config, image, context.node_id)),
         topic_defaults_(topic_defaults(layers_.effective)),
         schedules_(image, topic_defaults_) {
-    MOLDAU_ASSERT(context.fixed);
+    MOLDAU_ASSERT(context.static_config);
   }
 
   // Applies the changes to the resource's current configs, and appends the records only if validation succeeds. With
@@ -120,42 +121,42 @@ class Alteration {
     // An obsolete key stored by an earlier release must not block all further changes.
     if (resource.type == ResourceType::topic || resource.type == ResourceType::group)
       std::erase_if(next, [&](const auto& stored) { return find_key(resource.type, stored.first) == nullptr; });
-    MetadataRecords own;
-    for (const auto& each : changes) {
-      const auto* before = find_given(current, each.name);
+    MetadataRecords resource_records;
+    for (const auto& entry : changes) {
+      const auto* before = find_raw_value(current, entry.name);
       std::optional<std::string> value;
-      if (each.operation == Operation::append || each.operation == Operation::subtract) {
-        auto list = changed_list(resource.type, each, before);
+      if (entry.operation == Operation::append || entry.operation == Operation::subtract) {
+        auto list = apply_list_operation(resource.type, entry, before);
         if (!list) return std::move(list.error());
         value = std::move(*list);
-      } else if (each.operation == Operation::set) {
-        value = each.value;
+      } else if (entry.operation == Operation::set) {
+        value = entry.value;
       }
-      if (value && value->size() > value_max_bytes)
+      if (value && value->size() > max_value_bytes)
         return invalid_config(
-            fmt::format("The value of {} exceeds the maximum of {} bytes", each.name, value_max_bytes));
-      if (auto error = check_eligible_replicas_rule(resource, each); !error.is_none()) return error;
+            fmt::format("The value of {} exceeds the maximum of {} bytes", entry.name, max_value_bytes));
+      if (auto error = check_eligible_replicas_rule(resource, entry); !error.is_none()) return error;
       const bool cordons =
-          resource.type == ResourceType::broker && !resource.name.empty() && each.name == "cordoned.log.dirs";
+          resource.type == ResourceType::broker && !resource.name.empty() && entry.name == "cordoned.log.dirs";
       if (cordons && !image_.metadata_version().has_cordoned_log_dirs())
         return invalid_config("cordoned.log.dirs requires metadata.version 4.3-IV0 or later");
       if (value)
-        next[each.name] = *value;
+        next[entry.name] = *value;
       else
-        next.erase(each.name);
+        next.erase(entry.name);
       // Write broker config records even if the value is unchanged, so that the broker reloads files such as keystores
       // (KAFKA-14136).
-      const bool same = before ? value == *before : !value.has_value();
-      if (!same || resource.type == ResourceType::broker)
-        own.push_back(config_record(resource, each.name, std::move(value)));
+      const bool is_unchanged = before ? value == *before : !value.has_value();
+      if (!is_unchanged || resource.type == ResourceType::broker)
+        resource_records.push_back(config_record(resource, entry.name, std::move(value)));
     }
     if (replace_all)
       for (const auto& [name, text] : current)
-        if (!next.contains(name)) own.push_back(config_record(resource, name, std::nullopt));
+        if (!next.contains(name)) resource_records.push_back(config_record(resource, name, std::nullopt));
     if (auto error = check(resource, next); !error.is_none()) return error;
     if (resource.type == ResourceType::topic)
-      if (auto error = apply_schedule_rules(resource, next, own); !error.is_none()) return error;
-    std::ranges::move(own, std::back_inserter(records));
+      if (auto error = apply_schedule_rules(resource, next, resource_records); !error.is_none()) return error;
+    std::ranges::move(resource_records, std::back_inserter(records));
     return {};
   }
 
@@ -165,20 +166,20 @@ class Alteration {
     if (auto error = check_node(name); !error.is_none()) return error;
     static constexpr std::string_view levels[] = {"DEBUG", "ERROR", "FATAL", "INFO", "TRACE", "WARN"};
     std::optional<std::string> next;
-    for (const auto& each : changes) {
-      if (each.operation == Operation::append || each.operation == Operation::subtract)
+    for (const auto& entry : changes) {
+      if (entry.operation == Operation::append || entry.operation == Operation::subtract)
         return invalid_request(
-            fmt::format("{} operation is not allowed for the BROKER_LOGGER resource", operation_name(each.operation)));
-      if (each.name != "root")
-        return invalid_config(fmt::format("Logger {} does not exist! There is only root.", each.name));
-      if (each.operation == Operation::remove)
+            fmt::format("{} operation is not allowed for the BROKER_LOGGER resource", operation_name(entry.operation)));
+      if (entry.name != "root")
+        return invalid_config(fmt::format("Logger {} does not exist! There is only root.", entry.name));
+      if (entry.operation == Operation::remove)
         return invalid_request("Removing the log level of the root logger is not allowed");
-      if (std::ranges::find(levels, each.value) == std::end(levels))
+      if (std::ranges::find(levels, entry.value) == std::end(levels))
         return invalid_config(
             fmt::format("Cannot set the log level of {} to {} as it is not a supported log level. Valid log "
                         "levels are {}",
-                        each.name, each.value, fmt::join(levels, ", ")));
-      next = each.value;
+                        entry.name, entry.value, fmt::join(levels, ", ")));
+      next = entry.value;
     }
     if (next) level = std::move(next);
     return {};
@@ -189,7 +190,8 @@ class Alteration {
   ApiError apply_schedule_rules(const ConfigResource& topic, const ConfigMap& requested, MetadataRecords& records) {
     const size_t partitions = image_.find_topic(topic.name)->partitions.size();
     ConfigMap completed = requested;
-    if (auto error = schedules_.complete(topic.name, partitions, completed); !error.is_none()) return error;
+    if (auto error = schedules_.validate_and_complete(topic.name, partitions, completed); !error.is_none())
+      return error;
     schedules_.accept(topic.name, partitions, completed);
     for (const auto& setting : completed) {
       if (std::ranges::count(requested, setting) > 0) continue;
@@ -235,19 +237,20 @@ class Alteration {
     switch (resource.type) {
       case ResourceType::topic:
         if (resource.name.empty()) return invalid_request("Default topic resources are not allowed.");
-        if (auto problem = protocol::invalid_topic_name(resource.name))
-          return {ErrorCode::invalid_topic_exception, std::move(*problem)};
+        if (auto error_message = protocol::invalid_topic_name(resource.name))
+          return {ErrorCode::invalid_topic_exception, std::move(*error_message)};
         if (auto error = check_topic_configs(next, topic_defaults_); !error.is_none()) return error;
         if (!image_.find_topic(resource.name))
           return {ErrorCode::unknown_topic_or_partition, fmt::format("The topic '{}' does not exist.", resource.name)};
         return {};
       case ResourceType::broker: {
-        const bool one = !resource.name.empty();
-        if (auto error = check_broker_configs(next, one); !error.is_none() || context_.is_controller) return error;
-        const auto then = effective_broker_config(
-            *context_.fixed, one ? layers_.dynamic_default : applicable_dynamic_values(next, false),
-            one ? applicable_dynamic_values(next, true) : layers_.dynamic_broker);
-        return check_broker_change(layers_.effective, then);
+        const bool per_broker = !resource.name.empty();
+        if (auto error = check_broker_configs(next, per_broker); !error.is_none() || context_.is_controller)
+          return error;
+        const auto proposed = effective_broker_config(
+            *context_.static_config, per_broker ? layers_.dynamic_default : applicable_dynamic_values(next, false),
+            per_broker ? applicable_dynamic_values(next, true) : layers_.dynamic_broker);
+        return check_broker_change(layers_.effective, proposed);
       }
       case ResourceType::group:
         if (resource.name.empty()) return invalid_request("Default group resources are not allowed.");
@@ -297,15 +300,15 @@ result<std::vector<Change>, ApiError> read_changes(const Configs& configs) {
 }
 
 template <class Response, class Request>
-AlteredConfigs<Response> alter(const Request& request, bool replace_all, const ConfigContext& context,
-                               const MetadataImage& image) {
-  AlteredConfigs<Response> altered;
-  Alteration alteration(context, image);
-  std::map<std::pair<int8_t, std::string_view>, int> times;
-  for (const auto& resource : request.resources) ++times[{resource.resource_type, resource.resource_name}];
+AlterConfigsResult<Response> alter(const Request& request, bool replace_all, const ConfigContext& context,
+                                   const MetadataImage& image) {
+  AlterConfigsResult<Response> altered;
+  ConfigAlterer alterer(context, image);
+  std::map<std::pair<int8_t, std::string_view>, int> occurrences;
+  for (const auto& resource : request.resources) ++occurrences[{resource.resource_type, resource.resource_name}];
   for (const auto& resource : request.resources) {
     const auto outcome = [&]() -> ApiError {
-      if (times[{resource.resource_type, resource.resource_name}] > 1)
+      if (occurrences[{resource.resource_type, resource.resource_name}] > 1)
         return invalid_request("Each resource must appear at most once.");
       auto changes = read_changes(resource.configs);
       if (!changes) return std::move(changes.error());
@@ -315,22 +318,22 @@ AlteredConfigs<Response> alter(const Request& request, bool replace_all, const C
         case ResourceType::broker:
         case ResourceType::group:
         case ResourceType::client_metrics:
-          return alteration.change({type, resource.resource_name}, *changes, replace_all, altered.records);
+          return alterer.change({type, resource.resource_name}, *changes, replace_all, altered.records);
         case ResourceType::broker_logger:
-          if (!replace_all) return alteration.change_logger(resource.resource_name, *changes, altered.log_level);
+          if (!replace_all) return alterer.change_logger(resource.resource_name, *changes, altered.log_level);
           break;
         case ResourceType::unknown:
           break;
       }
       return invalid_request(fmt::format("Unknown resource type {}", resource.resource_type));
     }();
-    typename Response::AlterConfigsResourceResponse answer;
-    answer.error_code = outcome.code;
-    answer.error_message = std::nullopt;
-    if (!outcome.is_none()) answer.error_message = outcome.message;
-    answer.resource_type = resource.resource_type;
-    answer.resource_name = resource.resource_name;
-    altered.response.responses.push_back(std::move(answer));
+    typename Response::AlterConfigsResourceResponse resource_response;
+    resource_response.error_code = outcome.code;
+    resource_response.error_message = std::nullopt;
+    if (!outcome.is_none()) resource_response.error_message = outcome.message;
+    resource_response.resource_type = resource.resource_type;
+    resource_response.resource_name = resource.resource_name;
+    altered.response.responses.push_back(std::move(resource_response));
   }
   if (request.validate_only) {
     altered.records.clear();
@@ -341,13 +344,14 @@ AlteredConfigs<Response> alter(const Request& request, bool replace_all, const C
 
 }  // namespace
 
-AlteredConfigs<protocol::IncrementalAlterConfigsResponse> incremental_alter_configs(
+AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> incremental_alter_configs(
     const protocol::IncrementalAlterConfigsRequest& request, const ConfigContext& context, const MetadataImage& image) {
   return alter<protocol::IncrementalAlterConfigsResponse>(request, false, context, image);
 }
 
-AlteredConfigs<protocol::AlterConfigsResponse> alter_configs(const protocol::AlterConfigsRequest& request,
-                                                             const ConfigContext& context, const MetadataImage& image) {
+AlterConfigsResult<protocol::AlterConfigsResponse> alter_configs(const protocol::AlterConfigsRequest& request,
+                                                                 const ConfigContext& context,
+                                                                 const MetadataImage& image) {
   return alter<protocol::AlterConfigsResponse>(request, true, context, image);
 }
 

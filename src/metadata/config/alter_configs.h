@@ -19,19 +19,18 @@
 namespace moldau::metadata {
 
 template <class Response>
-struct AlteredConfigs {
+struct AlterConfigsResult {
   MetadataRecords records;  // ConfigRecords; empty for validate_only requests
   Response response;
   std::optional<std::string> log_level;  // the new root logger level; not persisted
 };
 
 // KIP-339. Atomic per resource: a rejected resource is left unchanged, and the others are still altered.
-[[nodiscard]] AlteredConfigs<protocol::IncrementalAlterConfigsResponse> incremental_alter_configs(
+[[nodiscard]] AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> incremental_alter_configs(
     const protocol::IncrementalAlterConfigsRequest& request, const ConfigContext& context, const MetadataImage& image);
 
 // KIP-133. The configs in the request replace all existing configs of a resource.
-[[nodiscard]] AlteredConfigs<protocol::AlterConfigsResponse> alter_configs(const protocol::AlterConfigsRequest& request,
-                                                                           const ConfigContext& context,
-                                                                           const MetadataImage& image);
+[[nodiscard]] AlterConfigsResult<protocol::AlterConfigsResponse> alter_configs(
+    const protocol::AlterConfigsRequest& request, const ConfigContext& context, const MetadataImage& image);
 
 }  // namespace moldau::metadata

@@ -26,17 +26,17 @@ enum class ConfigSource : int8_t {
 };
 
 struct BrokerLayers {
-  const ConfigMap* fixed;     // the config that the node was started with
-  ConfigMap dynamic_default;  // cluster-wide; inapplicable values are omitted
-  ConfigMap dynamic_broker;   // per-broker; inapplicable values are omitted
-  ConfigMap effective;        // all three, merged
+  const ConfigMap* static_config;  // the config that the node was started with
+  ConfigMap dynamic_default;       // cluster-wide; inapplicable values are omitted
+  ConfigMap dynamic_broker;        // per-broker; inapplicable values are omitted
+  ConfigMap effective;             // all three, merged
 };
 
-[[nodiscard]] BrokerLayers broker_layers(const ConfigMap& fixed, const MetadataImage& image, int32_t node_id);
+[[nodiscard]] BrokerLayers broker_layers(const ConfigMap& static_config, const MetadataImage& image, int32_t node_id);
 
 // Returns the stored dynamic configs that a broker applies. Drops read-only keys, per-broker keys in the cluster-wide
 // defaults, and invalid values.
-[[nodiscard]] ConfigMap applicable_dynamic_values(const ConfigMap& stored, bool of_one_broker);
+[[nodiscard]] ConfigMap applicable_dynamic_values(const ConfigMap& stored, bool per_broker);
 
 struct ConfigSynonymValue {
   std::string name;
@@ -46,7 +46,7 @@ struct ConfigSynonymValue {
 
 // Returns the synonyms of a broker config, with their values and sources, in order of precedence. As in Kafka, the list
 // starts at the first entry for `key` itself; it is empty if there is none.
-[[nodiscard]] std::vector<ConfigSynonymValue> places_where_set(const BrokerLayers& layers, std::string_view key);
+[[nodiscard]] std::vector<ConfigSynonymValue> config_synonyms(const BrokerLayers& layers, std::string_view key);
 
 // Whether a config can be set only per broker and not cluster-wide, such as listener and security configs.
 [[nodiscard]] bool is_per_broker_only(std::string_view name);

@@ -19,7 +19,7 @@ namespace {
 using protocol::ErrorCode;
 
 // Checks that every key is in the table and every value is valid; `noun` is used in the error message.
-ApiError check_each(const ConfigMap& settings, ConfigTable table, std::string_view noun) {
+ApiError check_keys_and_values(const ConfigMap& settings, ConfigTable table, std::string_view noun) {
   for (const auto& [name, text] : settings)
     if (!find_config_key(table, name)) return invalid_config(fmt::format("Unknown {} config name: {}", noun, name));
   for (const auto& [name, text] : settings)
@@ -37,10 +37,10 @@ const ConfigKey* find_dynamic_key(std::string_view name) {
 constexpr std::string_view thread_counts[] = {"background.threads", "num.io.threads", "num.network.threads",
                                               "num.recovery.threads.per.data.dir", "num.replica.fetchers"};
 
-ApiError check_thread_counts(const ConfigMap& now, const ConfigMap& then) {
+ApiError check_thread_counts(const ConfigMap& current, const ConfigMap& proposed) {
   for (const auto name : thread_counts) {
-    const auto before = node_integer(now, name);
-    const auto after = node_integer(then, name);
+    const auto before = node_integer(current, name);
+    const auto after = node_integer(proposed, name);
     if (after > before * 2)
       return invalid_request(
           fmt::format("Invalid value {} for configuration {}: it should not be greater than double "
@@ -56,7 +56,7 @@ ApiError check_thread_counts(const ConfigMap& now, const ConfigMap& then) {
 }
 
 // Configs that Moldau does not support must also be rejected when they are set dynamically.
-ApiError check_standing(const ConfigMap& dynamic) {
+ApiError check_supported(const ConfigMap& dynamic) {
   for (const auto& [name, text] : dynamic) {
     if (auto checked = check_java_classes(name, text); !checked) return invalid_request(std::move(checked.error()));
     const auto* key = find_node_key(name);
@@ -69,8 +69,8 @@ ApiError check_standing(const ConfigMap& dynamic) {
 
 struct Bounds {
   std::string_view key;
-  std::string_view least;  // broker config key; empty: unbounded
-  std::string_view most;
+  std::string_view min_key;  // broker config key; empty: unbounded
+  std::string_view max_key;
 };
 
 constexpr Bounds group_bounds[] = {
@@ -106,7 +106,7 @@ constexpr std::pair<std::string_view, std::string_view> heartbeats_and_sessions[
 
 int64_t group_value(const ConfigMap& settings, const ConfigMap& broker, std::string_view name) {
   const auto* key = find_config_key(ConfigTable::group, name);
-  if (const auto* text = find_given(settings, name)) return std::get<int64_t>(*parse_config_value(*key, *text));
+  if (const auto* text = find_raw_value(settings, name)) return std::get<int64_t>(*parse_config_value(*key, *text));
   return std::get<int64_t>(topic_default_value(*key, broker));
 }
 
@@ -117,7 +117,7 @@ constexpr std::string_view match_keys[] = {"client_id",
                                            "client_source_address",
                                            "client_source_port"};
 
-bool is_pattern(std::string_view text) { return compile_client_regex(text) != nullptr; }
+bool is_valid_pattern(std::string_view text) { return compile_client_regex(text) != nullptr; }
 
 }  // namespace
 
@@ -125,7 +125,7 @@ ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defa
   for (const std::string_view key : retired_topic_keys)
     if (overrides.contains(key))
       return invalid_config(fmt::format("{} no longer exists. {}", key, retired_keys_advice));
-  if (auto error = check_each(overrides, ConfigTable::topic, "topic"); !error.is_none()) return error;
+  if (auto error = check_keys_and_values(overrides, ConfigTable::topic, "topic"); !error.is_none()) return error;
   const auto config = topic_config(defaults, overrides);
   if (config.min_compaction_lag_ms > config.max_compaction_lag_ms)
     return invalid_config(
@@ -136,20 +136,20 @@ ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defa
   return {};
 }
 
-ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker) {
+ApiError check_broker_configs(const ConfigMap& dynamic, bool per_broker) {
   // Unknown keys are stored too, for plugins. Limit their number, because replaying a record copies all configs of its
   // resource.
   constexpr size_t max_settings = 1000;
   if (dynamic.size() > max_settings)
     return invalid_request(fmt::format("A broker can have at most {} dynamic settings.", max_settings));
-  std::vector<std::string_view> fixed, without_prefix, of_one;
+  std::vector<std::string_view> read_only, without_prefix, per_broker_only;
   for (const auto& [name, text] : dynamic) {
-    if (is_read_only(name)) fixed.push_back(name);
+    if (is_read_only(name)) read_only.push_back(name);
     if (name.starts_with("ssl.") && is_per_broker_only(name)) without_prefix.push_back(name);
-    if (!of_one_broker && is_per_broker_only(name)) of_one.push_back(name);
+    if (!per_broker && is_per_broker_only(name)) per_broker_only.push_back(name);
   }
-  if (!fixed.empty())
-    return invalid_request(fmt::format("Cannot update these configs dynamically: [{}]", fmt::join(fixed, ", ")));
+  if (!read_only.empty())
+    return invalid_request(fmt::format("Cannot update these configs dynamically: [{}]", fmt::join(read_only, ", ")));
   if (!without_prefix.empty())
     return invalid_request(
         fmt::format("These security configs can be dynamically updated only per-listener using the "
@@ -158,41 +158,41 @@ ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker) {
   for (const auto& [name, text] : dynamic)
     if (const auto* key = find_dynamic_key(name))
       if (auto value = parse_config_value(*key, text); !value) return invalid_request(std::move(value.error().message));
-  if (!of_one.empty())
+  if (!per_broker_only.empty())
     return invalid_request(
         fmt::format("Cannot update these configs at default cluster level, broker id must be "
                     "specified: [{}]",
-                    fmt::join(of_one, ", ")));
-  if (auto error = check_standing(dynamic); !error.is_none()) return error;
-  std::vector<std::string> problems;
-  check_ranges_of_dynamic_keys(dynamic, problems);
-  return problems.empty() ? ApiError{} : invalid_request(fmt::format("{}", fmt::join(problems, "; ")));
+                    fmt::join(per_broker_only, ", ")));
+  if (auto error = check_supported(dynamic); !error.is_none()) return error;
+  std::vector<std::string> errors;
+  check_dynamic_config_ranges(dynamic, errors);
+  return errors.empty() ? ApiError{} : invalid_request(fmt::format("{}", fmt::join(errors, "; ")));
 }
 
-ApiError check_broker_change(const ConfigMap& now, const ConfigMap& then) {
-  std::vector<std::string> problems;
-  check_rules_between_dynamic_keys(then, problems);
-  if (!problems.empty()) return invalid_request(fmt::format("{}", fmt::join(problems, "; ")));
-  return check_thread_counts(now, then);
+ApiError check_broker_change(const ConfigMap& current, const ConfigMap& proposed) {
+  std::vector<std::string> errors;
+  check_dynamic_config_constraints(proposed, errors);
+  if (!errors.empty()) return invalid_request(fmt::format("{}", fmt::join(errors, "; ")));
+  return check_thread_counts(current, proposed);
 }
 
 ApiError check_group_configs(const ConfigMap& settings, const ConfigMap& broker) {
-  if (auto error = check_each(settings, ConfigTable::group, "group"); !error.is_none()) return error;
-  for (const auto& [key, least, most] : group_bounds) {
-    if (!find_given(settings, key)) continue;
+  if (auto error = check_keys_and_values(settings, ConfigTable::group, "group"); !error.is_none()) return error;
+  for (const auto& [key, min_key, max_key] : group_bounds) {
+    if (!find_raw_value(settings, key)) continue;
     const auto value = group_value(settings, broker, key);
-    const int64_t min = least.empty() ? INT64_MIN : node_integer(broker, least);
-    const int64_t max = most.empty() ? INT64_MAX : node_integer(broker, most);
+    const int64_t min = min_key.empty() ? INT64_MIN : node_integer(broker, min_key);
+    const int64_t max = max_key.empty() ? INT64_MAX : node_integer(broker, max_key);
     if (min <= value && value <= max) continue;
-    if (least.empty()) return invalid_config(fmt::format("{} must be less than or equal to {}", key, max));
-    if (most.empty()) return invalid_config(fmt::format("{} must be greater than or equal to {}", key, min));
+    if (min_key.empty()) return invalid_config(fmt::format("{} must be less than or equal to {}", key, max));
+    if (max_key.empty()) return invalid_config(fmt::format("{} must be greater than or equal to {}", key, min));
     return invalid_config(fmt::format("{} must be in the range {} to {} inclusive.", key, min, max));
   }
-  if (const auto* name = find_given(settings, "streams.assignor.name"); name != nullptr && *name != "sticky")
+  if (const auto* name = find_raw_value(settings, "streams.assignor.name"); name != nullptr && *name != "sticky")
     return invalid_config(
         fmt::format("streams.assignor.name: '{}' is not a registered task assignor. Use sticky.", *name));
   for (const auto& [heartbeat, session] : heartbeats_and_sessions) {
-    if (!find_given(settings, heartbeat) && !find_given(settings, session)) continue;
+    if (!find_raw_value(settings, heartbeat) && !find_raw_value(settings, session)) continue;
     if (group_value(settings, broker, session) <= group_value(settings, broker, heartbeat))
       return invalid_config(fmt::format("{} must be greater than {}", session, heartbeat));
   }
@@ -203,20 +203,21 @@ ApiError check_client_metrics_configs(const ConfigMap& settings) {
   for (const auto& [name, text] : settings)
     if (!find_config_key(ConfigTable::client_metrics, name))
       return invalid_request(fmt::format("Unknown client metrics configuration: {}", name));
-  if (auto error = check_each(settings, ConfigTable::client_metrics, "client metrics"); !error.is_none()) return error;
-  if (const auto* text = find_given(settings, "interval.ms")) {
+  if (auto error = check_keys_and_values(settings, ConfigTable::client_metrics, "client metrics"); !error.is_none())
+    return error;
+  if (const auto* text = find_raw_value(settings, "interval.ms")) {
     const auto interval = parse_integer(trimmed(*text), INT32_MIN, INT32_MAX).value_or(0);
     if (interval < 100 || interval > 3600000)
       return invalid_request(
           fmt::format("Invalid value {} for interval.ms, interval must be between 100 and 3600000 (1 hour)", interval));
   }
-  if (const auto* text = find_given(settings, "match"))
+  if (const auto* text = find_raw_value(settings, "match"))
     for (const auto& entry : split_list(*text)) {
       const auto equals = entry.find('=');
       const auto key = trimmed(std::string_view(entry).substr(0, equals));
       if (equals == std::string::npos || entry.find('=', equals + 1) != std::string::npos ||
           std::ranges::find(match_keys, key) == std::end(match_keys) ||
-          !is_pattern(trimmed(std::string_view(entry).substr(equals + 1))))
+          !is_valid_pattern(trimmed(std::string_view(entry).substr(equals + 1))))
         return invalid_config(fmt::format("Illegal client matching pattern: {}", entry));
     }
   return {};

@@ -14,10 +14,10 @@ namespace moldau::metadata {
 
 // Validates the dynamic configs of one broker, or the cluster-wide ones if `per_broker` is false. Covers only checks
 // that are independent of the static config. Fails with INVALID_REQUEST.
-[[nodiscard]] ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker);
+[[nodiscard]] ApiError check_broker_configs(const ConfigMap& dynamic, bool per_broker);
 
 // The remaining broker checks, on the `current` and `proposed` effective configs. Fails with INVALID_REQUEST.
-[[nodiscard]] ApiError check_broker_change(const ConfigMap& now, const ConfigMap& then);
+[[nodiscard]] ApiError check_broker_change(const ConfigMap& current, const ConfigMap& proposed);
 
 // Validates all configs of a group against the bounds in `broker`. Fails with INVALID_CONFIG.
 [[nodiscard]] ApiError check_group_configs(const ConfigMap& settings, const ConfigMap& broker);

@@ -83,8 +83,8 @@ struct ConfigKey {
 // A key that Kafka 4.4 does not define: either removed, or specific to an authorizer. `name` may end in '*'.
 struct RemovedKey {
   std::string_view name;
-  bool is_of_authorizer;
-  std::string_view instead;
+  bool is_authorizer_key;
+  std::string_view advice;
 };
 
 }  // namespace moldau::metadata

@@ -14,7 +14,7 @@ constexpr std::string_view roll[] = {"log.roll.ms", "log.roll.hours"};
 constexpr std::string_view roll_jitter[] = {"log.roll.jitter.ms", "log.roll.jitter.hours"};
 constexpr std::string_view flush[] = {"log.flush.interval.ms", "log.flush.scheduler.interval.ms"};
 
-void lay_over(ConfigMap& config, const ConfigMap& dynamic) {
+void apply_overlay(ConfigMap& config, const ConfigMap& dynamic) {
   for (const auto& [name, text] : dynamic) {
     const auto* key = find_node_key(name);
     if (key && !parse_config_value(*key, text)) continue;
@@ -32,47 +32,47 @@ void lay_over(ConfigMap& config, const ConfigMap& dynamic) {
 
 std::vector<std::string_view> broker_synonyms(std::string_view name) {
   using Names = std::span<const std::string_view>;
-  const auto all_of = [](Names names) { return std::vector<std::string_view>(names.begin(), names.end()); };
+  const auto to_vector = [](Names names) { return std::vector<std::string_view>(names.begin(), names.end()); };
   for (const auto group : {Names(retention), Names(roll), Names(roll_jitter)})
-    if (std::ranges::find(group, name) != group.end()) return all_of(group);
-  if (name == flush[0]) return all_of(flush);
+    if (std::ranges::find(group, name) != group.end()) return to_vector(group);
+  if (name == flush[0]) return to_vector(flush);
   const auto* key = find_node_key(name);
   if (key && key->name != name) return {name, key->name};
   return {name};
 }
 
-ConfigMap effective_broker_config(const ConfigMap& fixed, const ConfigMap& dynamic_default,
+ConfigMap effective_broker_config(const ConfigMap& static_config, const ConfigMap& dynamic_default,
                                   const ConfigMap& dynamic_broker) {
-  ConfigMap config = fixed;
-  lay_over(config, dynamic_default);
-  lay_over(config, dynamic_broker);
+  ConfigMap config = static_config;
+  apply_overlay(config, dynamic_default);
+  apply_overlay(config, dynamic_broker);
   return config;
 }
 
-ConfigValue node_value(const ConfigMap& given, std::string_view name) {
+ConfigValue node_value(const ConfigMap& props, std::string_view name) {
   const auto* key = find_node_key(name);
   MOLDAU_ASSERT_MSG(key, "config key is not in the schema");
-  const auto* text = find_given(given, name);
+  const auto* text = find_raw_value(props, name);
   if (!text) return default_config_value(*key);
   auto value = parse_config_value(*key, *text);
   MOLDAU_ASSERT_MSG(value.has_value(), "config values must be validated before use");
   return std::move(*value);
 }
 
-int64_t node_integer(const ConfigMap& given, std::string_view key) {
-  const auto value = node_value(given, key);
+int64_t node_integer(const ConfigMap& props, std::string_view key) {
+  const auto value = node_value(props, key);
   if (std::holds_alternative<std::monostate>(value)) return 0;
   return std::get<int64_t>(value);
 }
 
-bool node_boolean(const ConfigMap& given, std::string_view key) { return std::get<bool>(node_value(given, key)); }
+bool node_boolean(const ConfigMap& props, std::string_view key) { return std::get<bool>(node_value(props, key)); }
 
-std::string node_text(const ConfigMap& given, std::string_view key) {
-  return config_value_text(node_value(given, key));
+std::string node_string(const ConfigMap& props, std::string_view key) {
+  return format_config_value(node_value(props, key));
 }
 
-std::vector<std::string> node_list(const ConfigMap& given, std::string_view key) {
-  auto value = node_value(given, key);
+std::vector<std::string> node_list(const ConfigMap& props, std::string_view key) {
+  auto value = node_value(props, key);
   if (std::holds_alternative<std::monostate>(value)) return {};
   return std::get<std::vector<std::string>>(std::move(value));
 }

@@ -10,16 +10,16 @@
 namespace moldau::metadata {
 namespace {
 
-int keys_of_kafka(ConfigTable table) {
+int count_kafka_keys(ConfigTable table) {
   return static_cast<int>(
       std::ranges::count_if(config_keys(table), [](const ConfigKey& key) { return !key.name.starts_with("moldau."); }));
 }
 
 TEST(ConfigTables, contain_every_kafka_4_4_key) {
-  EXPECT_EQ(keys_of_kafka(ConfigTable::broker), 379);
-  EXPECT_EQ(keys_of_kafka(ConfigTable::topic), 38);
-  EXPECT_EQ(keys_of_kafka(ConfigTable::group), 27);
-  EXPECT_EQ(keys_of_kafka(ConfigTable::client_metrics), 3);
+  EXPECT_EQ(count_kafka_keys(ConfigTable::broker), 379);
+  EXPECT_EQ(count_kafka_keys(ConfigTable::topic), 38);
+  EXPECT_EQ(count_kafka_keys(ConfigTable::group), 27);
+  EXPECT_EQ(count_kafka_keys(ConfigTable::client_metrics), 3);
 }
 
 TEST(ConfigTables, key_definition_matches_schema) {
@@ -74,24 +74,25 @@ TEST(ConfigTables, suggestion_has_minimum_edit_distance) {
   for (int round = 0; round < 40; ++round) {
     std::string name(keys[below(keys.size())].name);
     for (std::size_t changes = below(10); changes > 0 && name.size() > 1; --changes) {
-      const auto at = static_cast<std::ptrdiff_t>(below(name.size()));
-      if (below(2) == 0) name.erase(name.begin() + at);
-      if (below(2) == 0) name.insert(name.begin() + at, static_cast<char>('a' + below(26)));
+      const auto position = static_cast<std::ptrdiff_t>(below(name.size()));
+      if (below(2) == 0) name.erase(name.begin() + position);
+      if (below(2) == 0) name.insert(name.begin() + position, static_cast<char>('a' + below(26)));
     }
     std::size_t nearest = std::min<std::size_t>(name.size() / 3, 8) + 1;  // more distant keys are not suggested
     for (const auto table : {ConfigTable::moldau, ConfigTable::broker})
       for (const auto& key : config_keys(table))
         if (!key.internal) nearest = std::min(nearest, distance_of(name, key.name));
-    const auto named = nearest_node_key(name);
-    EXPECT_EQ(named.empty() ? std::min<std::size_t>(name.size() / 3, 8) + 1 : distance_of(name, named), nearest)
-        << name << ", " << named;
+    const auto suggestion = nearest_node_key(name);
+    EXPECT_EQ(suggestion.empty() ? std::min<std::size_t>(name.size() / 3, 8) + 1 : distance_of(name, suggestion),
+              nearest)
+        << name << ", " << suggestion;
   }
 }
 
 TEST(ConfigTables, recognizes_removed_keys) {
   EXPECT_NE(find_removed_key("zookeeper.connect"), nullptr);
   EXPECT_EQ(find_removed_key("node.id"), nullptr);
-  EXPECT_TRUE(find_removed_key("super.users")->is_of_authorizer);
+  EXPECT_TRUE(find_removed_key("super.users")->is_authorizer_key);
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ std::optional<double> parse_double(std::string_view text) {
   return negative ? -value : value;
 }
 
-std::string_view type_words(ConfigType type) {
+std::string_view type_description(ConfigType type) {
   switch (type) {
     case ConfigType::boolean_:
       return "true or false";
@@ -60,10 +60,10 @@ std::string_view type_words(ConfigType type) {
   MOLDAU_UNREACHABLE("invalid config type");
 }
 
-std::string number_text(double bound) { return fmt::format("{}", bound); }
+std::string format_bound(double bound) { return fmt::format("{}", bound); }
 
 // Returns an error message, or null if the list is valid.
-std::optional<std::string> list_problem(const Allowed& allowed, const std::vector<std::string>& list) {
+std::optional<std::string> list_error(const Allowed& allowed, const std::vector<std::string>& list) {
   if (list.empty() && !allowed.empty_list) return "the list must not be empty";
   for (const auto& entry : list) {
     if (entry.empty()) return "the list must not have empty entries";
@@ -74,7 +74,7 @@ std::optional<std::string> list_problem(const Allowed& allowed, const std::vecto
 }
 
 // Kafka 4 ignores duplicate entries.
-void drop_repeats(std::vector<std::string>& list) {
+void remove_duplicates(std::vector<std::string>& list) {
   std::unordered_set<std::string> seen;
   std::erase_if(list, [&](const std::string& entry) { return !seen.insert(entry).second; });
 }
@@ -96,7 +96,7 @@ bool is_offset_reset(std::string_view text) {
 }
 
 // Returns the reason why the value is invalid, or null if it is valid.
-std::optional<std::string> problem(const ConfigKey& key, const ConfigValue& value) {
+std::optional<std::string> value_error(const ConfigKey& key, const ConfigValue& value) {
   const auto& allowed = key.allowed;
   switch (allowed.kind) {
     case Allowed::Kind::any:
@@ -107,19 +107,19 @@ std::optional<std::string> problem(const ConfigKey& key, const ConfigValue& valu
       if (integer && allowed.also == *integer) return std::nullopt;
       const double number = integer ? static_cast<double>(*integer) : std::get<double>(value);
       if (number >= allowed.minimum && number <= allowed.maximum) return std::nullopt;
-      return fmt::format("it must be {}", allowed_text(key));
+      return fmt::format("it must be {}", describe_valid_values(key));
     }
     case Allowed::Kind::one_of:
       if (std::ranges::find(allowed.choices, std::get<std::string>(value)) != allowed.choices.end())
         return std::nullopt;
-      return fmt::format("it must be {}", allowed_text(key));
+      return fmt::format("it must be {}", describe_valid_values(key));
     case Allowed::Kind::one_of_in_any_case:
       if (std::ranges::find(allowed.choices, upper_case(std::get<std::string>(value)),
                             [](std::string_view choice) { return upper_case(choice); }) != allowed.choices.end())
         return std::nullopt;
-      return fmt::format("it must be {}", allowed_text(key));
+      return fmt::format("it must be {}", describe_valid_values(key));
     case Allowed::Kind::list_of:
-      return list_problem(allowed, std::get<std::vector<std::string>>(value));
+      return list_error(allowed, std::get<std::vector<std::string>>(value));
     case Allowed::Kind::non_empty_text:
       if (!std::get<std::string>(value).empty()) return std::nullopt;
       return "it must not be empty";
@@ -135,18 +135,18 @@ std::optional<std::string> problem(const ConfigKey& key, const ConfigValue& valu
       const auto& list = std::get<std::vector<std::string>>(value);
       if (std::ranges::all_of(list, is_throttled_replica) || fmt::format("{}", fmt::join(list, "")) == "*")
         return std::nullopt;
-      return fmt::format("it must be {}", allowed_text(key));
+      return fmt::format("it must be {}", describe_valid_values(key));
     }
     case Allowed::Kind::offset_reset:
       if (is_offset_reset(std::get<std::string>(value))) return std::nullopt;
-      return fmt::format("it must be {}", allowed_text(key));
+      return fmt::format("it must be {}", describe_valid_values(key));
   }
   MOLDAU_UNREACHABLE("invalid validator kind");
 }
 
-std::optional<ConfigValue> typed(ConfigType type, std::string_view text) {
-  const auto number = [&](int64_t least, int64_t most) -> std::optional<ConfigValue> {
-    if (const auto value = parse_integer(text, least, most)) return *value;
+std::optional<ConfigValue> parse_as_type(ConfigType type, std::string_view text) {
+  const auto number = [&](int64_t min, int64_t max) -> std::optional<ConfigValue> {
+    if (const auto value = parse_integer(text, min, max)) return *value;
     return std::nullopt;
   };
   switch (type) {
@@ -196,38 +196,38 @@ std::vector<std::string> split_list(std::string_view text) {
   }
 }
 
-std::optional<int64_t> parse_integer(std::string_view text, int64_t least, int64_t most) {
+std::optional<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max) {
   if (text.size() > 1 && text.front() == '+' && is_digit(text[1])) text.remove_prefix(1);
   int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value < least || value > most) return std::nullopt;
+  if (error != std::errc{} || end != text.data() + text.size() || value < min || value > max) return std::nullopt;
   return value;
 }
 
 result<ConfigValue, ConfigError> parse_config_value(const ConfigKey& key, std::string_view text) {
-  const auto bare = trimmed(text);
-  const auto refuse = [&](std::string_view why) {
-    constexpr std::size_t longest_quote = 200;
-    const auto shown = is_sensitive(key) ? std::string_view("[hidden]") : bare.substr(0, longest_quote);
-    const auto rest = shown.size() < bare.size() && !is_sensitive(key) ? "..." : "";
-    return fail(ConfigError{std::string(key.name),
-                            fmt::format("Invalid value {}{} for configuration {}: {}", shown, rest, key.name, why)});
+  const auto trimmed_text = trimmed(text);
+  const auto reject = [&](std::string_view reason) {
+    constexpr std::size_t max_quoted_bytes = 200;
+    const auto quoted = is_sensitive(key) ? std::string_view("[hidden]") : trimmed_text.substr(0, max_quoted_bytes);
+    const auto ellipsis = quoted.size() < trimmed_text.size() && !is_sensitive(key) ? "..." : "";
+    return fail(ConfigError{std::string(key.name), fmt::format("Invalid value {}{} for configuration {}: {}", quoted,
+                                                               ellipsis, key.name, reason)});
   };
-  auto value = typed(key.type, bare);
-  if (!value) return refuse(fmt::format("it must be {}", allowed_text(key)));
-  if (key.allowed.kind == Allowed::Kind::list_of) drop_repeats(std::get<std::vector<std::string>>(*value));
-  if (const auto why = problem(key, *value)) return refuse(*why);
+  auto value = parse_as_type(key.type, trimmed_text);
+  if (!value) return reject(fmt::format("it must be {}", describe_valid_values(key)));
+  if (key.allowed.kind == Allowed::Kind::list_of) remove_duplicates(std::get<std::vector<std::string>>(*value));
+  if (const auto reason = value_error(key, *value)) return reject(*reason);
   return std::move(*value);
 }
 
 ConfigValue default_config_value(const ConfigKey& key) {
   if (!key.default_value) return {};
-  auto value = typed(key.type, *key.default_value);
+  auto value = parse_as_type(key.type, *key.default_value);
   MOLDAU_ASSERT_MSG(value.has_value(), "default value does not match the key's type");
   return std::move(*value);
 }
 
-std::string java_double_text(double value) {
+std::string format_java_double(double value) {
   if (std::isnan(value)) return "NaN";
   if (std::isinf(value)) return value < 0 ? "-Infinity" : "Infinity";
   if (value == 0) return std::signbit(value) ? "-0.0" : "0.0";
@@ -249,29 +249,29 @@ std::string java_double_text(double value) {
   return fmt::format("{}E{}", mantissa, exponent);
 }
 
-std::string config_value_text(const ConfigValue& value) {
-  struct Text {
+std::string format_config_value(const ConfigValue& value) {
+  struct Formatter {
     std::string operator()(std::monostate) const { return {}; }
     std::string operator()(bool b) const { return b ? "true" : "false"; }
     std::string operator()(int64_t n) const { return fmt::format("{}", n); }
-    std::string operator()(double d) const { return java_double_text(d); }
+    std::string operator()(double d) const { return format_java_double(d); }
     std::string operator()(const std::string& s) const { return s; }
     std::string operator()(const std::vector<std::string>& list) const {
       return fmt::format("{}", fmt::join(list, ","));
     }
   };
-  return std::visit(Text{}, value);
+  return std::visit(Formatter{}, value);
 }
 
-std::string allowed_text(const ConfigKey& key) {
+std::string describe_valid_values(const ConfigKey& key) {
   const auto& allowed = key.allowed;
   switch (allowed.kind) {
     case Allowed::Kind::range: {
-      std::string text(type_words(key.type));
+      std::string text(type_description(key.type));
       if (std::isinf(allowed.maximum))
-        text += fmt::format(" of at least {}", number_text(allowed.minimum));
+        text += fmt::format(" of at least {}", format_bound(allowed.minimum));
       else
-        text += fmt::format(" from {} to {}", number_text(allowed.minimum), number_text(allowed.maximum));
+        text += fmt::format(" from {} to {}", format_bound(allowed.minimum), format_bound(allowed.maximum));
       if (allowed.also) text += fmt::format(", or {}", *allowed.also);
       return text;
     }
@@ -287,7 +287,7 @@ std::string allowed_text(const ConfigKey& key) {
       if (!allowed.choices.empty()) return fmt::format("a list of: {}", fmt::join(allowed.choices, ", "));
       [[fallthrough]];
     default:
-      return std::string(type_words(key.type));
+      return std::string(type_description(key.type));
   }
 }
 

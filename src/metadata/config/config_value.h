@@ -31,13 +31,13 @@ struct ConfigError {
 [[nodiscard]] ConfigValue default_config_value(const ConfigKey& key);
 
 // Formats a value as Kafka does: lists are comma-separated, doubles use Java's format, and null is empty.
-[[nodiscard]] std::string config_value_text(const ConfigValue& value);
+[[nodiscard]] std::string format_config_value(const ConfigValue& value);
 
 // A human-readable description of the valid values: "a 32-bit integer of at least 1".
-[[nodiscard]] std::string allowed_text(const ConfigKey& key);
+[[nodiscard]] std::string describe_valid_values(const ConfigKey& key);
 
 // Java's Double.toString.
-[[nodiscard]] std::string java_double_text(double value);
+[[nodiscard]] std::string format_java_double(double value);
 
 // Strips leading and trailing characters up to U+0020, like Java's String.trim.
 [[nodiscard]] std::string_view trimmed(std::string_view text);
@@ -47,6 +47,6 @@ struct ConfigError {
 
 // Parses a decimal integer in [min, max], with the syntax of Java's Integer.parseInt and Long.parseLong (including
 // "+5").
-[[nodiscard]] std::optional<int64_t> parse_integer(std::string_view text, int64_t least, int64_t most);
+[[nodiscard]] std::optional<int64_t> parse_integer(std::string_view text, int64_t min, int64_t max);
 
 }  // namespace moldau::metadata

@@ -31,8 +31,8 @@ Fields split_tabs(const std::string& line) {
   return fields;
 }
 
-std::string shown(const std::optional<std::string>& text) { return text.value_or("\\N"); }
-std::optional<std::string> read_text(const std::string& field) {
+std::string to_tsv_field(const std::optional<std::string>& text) { return text.value_or("\\N"); }
+std::optional<std::string> from_tsv_field(const std::string& field) {
   if (field == "\\N") return std::nullopt;
   return field;
 }
@@ -56,10 +56,10 @@ MetadataRecord setting_record(ResourceType type, std::string resource, std::stri
 
 // A single-node cluster whose metadata changes only by replaying records.
 struct Cluster {
-  ConfigMap fixed;
+  ConfigMap static_config;
   MetadataImagePtr image = std::make_shared<MetadataImage>();
 
-  [[nodiscard]] ConfigContext context() const { return {.node_id = 1, .fixed = &fixed}; }
+  [[nodiscard]] ConfigContext context() const { return {.node_id = 1, .static_config = &static_config}; }
 
   void replay(const MetadataRecords& records) {
     MetadataDelta delta(image);
@@ -83,8 +83,8 @@ struct Cluster {
     std::string key;
     std::optional<std::string> value;
   };
-  AlteredConfigs<protocol::IncrementalAlterConfigsResponse> alter(int8_t type, std::string name, std::vector<Op> ops,
-                                                                  bool validate_only = false) {
+  AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> alter(int8_t type, std::string name,
+                                                                      std::vector<Op> ops, bool validate_only = false) {
     protocol::IncrementalAlterConfigsRequest request;
     request.validate_only = validate_only;
     auto& resource = request.resources.emplace_back();
@@ -120,12 +120,12 @@ Cluster fresh_cluster() {
 
 std::vector<std::string> lines_of(const protocol::DescribeConfigsResponse& response) {
   std::vector<std::string> lines;
-  for (const auto& each : response.results[0].configs) {
-    if (each.name.starts_with("moldau.")) continue;
-    auto line = fmt::format("entry\t{}\t{}\t{}\t{}\t{}\t{}", each.name, shown(each.value), each.config_source,
-                            each.config_type, static_cast<int>(each.is_sensitive), static_cast<int>(each.read_only));
-    for (const auto& synonym : each.synonyms)
-      line += fmt::format("\t{}\t{}\t{}", synonym.name, shown(synonym.value), synonym.source);
+  for (const auto& item : response.results[0].configs) {
+    if (item.name.starts_with("moldau.")) continue;
+    auto line = fmt::format("entry\t{}\t{}\t{}\t{}\t{}\t{}", item.name, to_tsv_field(item.value), item.config_source,
+                            item.config_type, static_cast<int>(item.is_sensitive), static_cast<int>(item.read_only));
+    for (const auto& synonym : item.synonyms)
+      line += fmt::format("\t{}\t{}\t{}", synonym.name, to_tsv_field(synonym.value), synonym.source);
     lines.push_back(std::move(line));
   }
   return lines;
@@ -135,17 +135,17 @@ TEST(DescribeAndAlter, match_recorded_kafka_responses) {
   std::ifstream file(MOLDAU_SOURCE_DIR "/src/metadata/config/testdata/describe_and_alter.tsv");
   ASSERT_TRUE(file);
   auto cluster = fresh_cluster();
-  cluster.fixed["broker.id"] = "1";
-  std::vector<std::string> expected, got;
-  int described = 0, altered = 0;
+  cluster.static_config["broker.id"] = "1";
+  std::vector<std::string> expected, actual;
+  int describe_count = 0, altered = 0;
   const auto compare = [&] {
     std::ranges::sort(expected);
-    std::ranges::sort(got);
-    EXPECT_EQ(got.size(), expected.size());
-    for (const auto& line : expected) EXPECT_TRUE(std::ranges::binary_search(got, line)) << "Kafka: " << line;
-    for (const auto& line : got) EXPECT_TRUE(std::ranges::binary_search(expected, line)) << "Moldau: " << line;
+    std::ranges::sort(actual);
+    EXPECT_EQ(actual.size(), expected.size());
+    for (const auto& line : expected) EXPECT_TRUE(std::ranges::binary_search(actual, line)) << "Kafka: " << line;
+    for (const auto& line : actual) EXPECT_TRUE(std::ranges::binary_search(expected, line)) << "Moldau: " << line;
     expected.clear();
-    got.clear();
+    actual.clear();
   };
   for (std::string line; std::getline(file, line);) {
     const auto fields = split_tabs(line);
@@ -155,26 +155,26 @@ TEST(DescribeAndAlter, match_recorded_kafka_responses) {
     }
     compare();
     if (fields[0] == "static") {
-      cluster.fixed[fields[1]] = fields[2];
+      cluster.static_config[fields[1]] = fields[2];
     } else if (fields[0] == "describe") {
       const auto response = cluster.describe(static_cast<int8_t>(std::stoi(fields[1])), fields[2]);
       EXPECT_EQ(response.results[0].error_code, static_cast<ErrorCode>(std::stoi(fields[3]))) << line;
-      got = lines_of(response);
-      ++described;
+      actual = lines_of(response);
+      ++describe_count;
     } else if (fields[0] == "alter") {
       std::vector<Cluster::Op> ops;
       for (std::size_t i = 5; i + 2 < fields.size(); i += 3)
-        ops.push_back({static_cast<int8_t>(std::stoi(fields[i])), fields[i + 1], read_text(fields[i + 2])});
+        ops.push_back({static_cast<int8_t>(std::stoi(fields[i])), fields[i + 1], from_tsv_field(fields[i + 2])});
       const auto outcome = cluster.alter(static_cast<int8_t>(std::stoi(fields[1])), fields[2], ops, fields[3] == "1");
-      const auto& answer = outcome.response.responses[0];
-      EXPECT_EQ(answer.error_code, static_cast<ErrorCode>(std::stoi(fields[4])))
-          << line << ": " << shown(answer.error_message);
-      EXPECT_EQ(answer.error_message.has_value(), answer.error_code != ErrorCode::none) << line;
+      const auto& resource_response = outcome.response.responses[0];
+      EXPECT_EQ(resource_response.error_code, static_cast<ErrorCode>(std::stoi(fields[4])))
+          << line << ": " << to_tsv_field(resource_response.error_message);
+      EXPECT_EQ(resource_response.error_message.has_value(), resource_response.error_code != ErrorCode::none) << line;
       ++altered;
     }
   }
   compare();
-  EXPECT_GT(described, 15);
+  EXPECT_GT(describe_count, 15);
   EXPECT_GT(altered, 90);
 }
 
@@ -213,10 +213,10 @@ TEST(AlterConfigs, unchanged_value_writes_no_record_except_for_brokers) {
 
 TEST(AlterConfigs, controller_alters_configs_of_any_registered_node) {
   auto cluster = fresh_cluster();
-  protocol::RegisterBrokerRecord registered;
-  registered.broker_id = 7;
-  cluster.replay({{registered, 0}});
-  ConfigContext controller{.node_id = 100, .fixed = &cluster.fixed, .is_controller = true};
+  protocol::RegisterBrokerRecord registration;
+  registration.broker_id = 7;
+  cluster.replay({{registration, 0}});
+  ConfigContext controller{.node_id = 100, .static_config = &cluster.static_config, .is_controller = true};
   protocol::IncrementalAlterConfigsRequest request;
   for (const auto* name : {"7", "8", "100"}) {
     auto& resource = request.resources.emplace_back();
@@ -238,7 +238,7 @@ TEST(AlterConfigs, controller_does_not_validate_brokers_against_its_static_confi
     protocol::IncrementalAlterConfigsRequest request;
     request.resources.push_back({.resource_type = broker, .resource_name = "1"});
     request.resources[0].configs.push_back({.name = std::move(name), .value = std::move(value)});
-    const ConfigContext context{.node_id = 1, .fixed = &cluster.fixed, .is_controller = is_controller};
+    const ConfigContext context{.node_id = 1, .static_config = &cluster.static_config, .is_controller = is_controller};
     return incremental_alter_configs(request, context, *cluster.image).response.responses[0].error_code;
   };
   EXPECT_EQ(error_of(false, "num.io.threads", "40"), ErrorCode::invalid_request) << "more than double";
@@ -283,8 +283,8 @@ TEST(AlterConfigs, rejects_duplicate_resources_and_keys) {
     resource.resource_type = topic;
     resource.resource_name = "plain";
   }
-  for (const auto& each : incremental_alter_configs(request, cluster.context(), *cluster.image).response.responses)
-    EXPECT_EQ(each.error_code, ErrorCode::invalid_request);
+  for (const auto& item : incremental_alter_configs(request, cluster.context(), *cluster.image).response.responses)
+    EXPECT_EQ(item.error_code, ErrorCode::invalid_request);
 }
 
 TEST(AlterConfigs, append_and_subtract_change_lists) {
@@ -390,8 +390,8 @@ TEST(ListConfigResources, lists_resources_by_type) {
   protocol::ListConfigResourcesRequest request;
   const auto names = [&](int16_t version) {
     std::vector<std::string> out;
-    for (const auto& each : list_config_resources(request, version, *cluster.image).config_resources)
-      out.push_back(fmt::format("{}:{}", each.resource_type, each.resource_name));
+    for (const auto& item : list_config_resources(request, version, *cluster.image).config_resources)
+      out.push_back(fmt::format("{}:{}", item.resource_type, item.resource_name));
     return out;
   };
   EXPECT_THAT(names(1), ElementsAre("32:g", "16:m", "2:own", "2:plain"));

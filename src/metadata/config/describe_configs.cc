@@ -23,19 +23,19 @@ using Synonym = Response::DescribeConfigsSynonym;
 using protocol::ErrorCode;
 
 // The request and the state needed to describe its resources.
-struct Asked {
+struct DescribeQuery {
   const Request& request;
   const ConfigContext& context;
   const MetadataImage& image;
   const BrokerLayers& layers;
   std::set<std::string_view> keys{};  // requested for the current resource; empty: all
 
-  [[nodiscard]] bool wants(std::string_view key) const { return keys.empty() || keys.contains(key); }
+  [[nodiscard]] bool is_requested(std::string_view key) const { return keys.empty() || keys.contains(key); }
 };
 
-std::optional<std::string> text_or_null(const ConfigValue& value) {
+std::optional<std::string> string_or_null(const ConfigValue& value) {
   if (std::holds_alternative<std::monostate>(value)) return std::nullopt;
-  return config_value_text(value);
+  return format_config_value(value);
 }
 
 // Users see this next to the value, so it also says if the config has no effect in Moldau.
@@ -45,21 +45,22 @@ std::string documentation_of(const ConfigKey& key) {
 }
 
 // Builds a config entry, taking its source from the first of `synonyms`.
-Entry entry(const Asked& asked, std::string_view name, std::optional<std::string> value, const ConfigKey* key,
-            bool read_only, const std::vector<ConfigSynonymValue>& places) {
+Entry entry(const DescribeQuery& query, std::string_view name, std::optional<std::string> value, const ConfigKey* key,
+            bool read_only, const std::vector<ConfigSynonymValue>& synonyms) {
   const bool sensitive = !key || is_sensitive(*key);
   Entry entry;
   entry.name = name;
   entry.value = sensitive ? std::nullopt : std::move(value);
   entry.read_only = read_only;
-  entry.config_source = static_cast<int8_t>(places.empty() ? ConfigSource::default_config : places.front().source);
+  entry.config_source = static_cast<int8_t>(synonyms.empty() ? ConfigSource::default_config : synonyms.front().source);
   entry.is_sensitive = sensitive;
   entry.config_type = key ? static_cast<int8_t>(key->type) : int8_t{0};
   entry.documentation = std::nullopt;
-  if (asked.request.include_documentation && key) entry.documentation = documentation_of(*key);
-  if (!asked.request.include_synonyms) return entry;
-  for (const auto& place : places) {
-    Synonym synonym{.name = place.name, .value = place.value, .source = static_cast<int8_t>(place.source)};
+  if (query.request.include_documentation && key) entry.documentation = documentation_of(*key);
+  if (!query.request.include_synonyms) return entry;
+  for (const auto& source_value : synonyms) {
+    Synonym synonym{
+        .name = source_value.name, .value = source_value.value, .source = static_cast<int8_t>(source_value.source)};
     if (sensitive) synonym.value = std::nullopt;
     entry.synonyms.push_back(std::move(synonym));
   }
@@ -68,45 +69,48 @@ Entry entry(const Asked& asked, std::string_view name, std::optional<std::string
 
 // The synonyms of a topic or group config: its override, followed by the synonyms of the broker config that supplies
 // its default.
-std::vector<ConfigSynonymValue> places_of(const BrokerLayers& layers, const ConfigKey& key, const ConfigMap& overrides,
-                                          const std::string& value, ConfigSource own) {
-  std::vector<ConfigSynonymValue> places;
-  if (!key.broker_keys.empty()) places = places_where_set(layers, key.broker_keys.front().name);
-  if (find_given(overrides, key.name)) places.insert(places.begin(), {std::string(key.name), value, own});
-  return places;
+std::vector<ConfigSynonymValue> override_synonyms(const BrokerLayers& layers, const ConfigKey& key,
+                                                  const ConfigMap& overrides, const std::string& value,
+                                                  ConfigSource override_source) {
+  std::vector<ConfigSynonymValue> synonyms;
+  if (!key.broker_keys.empty()) synonyms = config_synonyms(layers, key.broker_keys.front().name);
+  if (find_raw_value(overrides, key.name))
+    synonyms.insert(synonyms.begin(), {std::string(key.name), value, override_source});
+  return synonyms;
 }
 
 // Moldau's topic configs can be altered, but are reported as read-only because MirrorMaker 2 syncs all others: Apache
 // Kafka would reject them, and the mirror of a schedule topic would deliver its records again.
-bool is_shown_read_only(ConfigTable table, const ConfigKey& key) {
+bool is_reported_read_only(ConfigTable table, const ConfigKey& key) {
   return table == ConfigTable::topic && key.name.starts_with("moldau.");
 }
 
 // Returns the override if it is valid; otherwise the broker-level default.
-ConfigValue own_or_default(const ConfigKey& key, const ConfigMap& overrides, const BrokerLayers& layers) {
-  if (const auto* text = find_given(overrides, key.name))
+ConfigValue override_or_default(const ConfigKey& key, const ConfigMap& overrides, const BrokerLayers& layers) {
+  if (const auto* text = find_raw_value(overrides, key.name))
     if (auto value = parse_config_value(key, *text)) return std::move(*value);
   return topic_default_value(key, layers.effective);
 }
 
-void describe_overridable(const Asked& asked, ConfigTable table, const ConfigMap& overrides, ConfigSource own,
-                          Result& result) {
+void describe_overridable(const DescribeQuery& query, ConfigTable table, const ConfigMap& overrides,
+                          ConfigSource override_source, Result& result) {
   for (const auto& key : config_keys(table)) {
-    if (!asked.wants(key.name)) continue;  // tools request a few keys for thousands of topics
-    if (key.internal && !find_given(overrides, key.name)) continue;
-    auto value = text_or_null(own_or_default(key, overrides, asked.layers));
-    auto places = places_of(asked.layers, key, overrides, value.value_or(""), own);
+    if (!query.is_requested(key.name)) continue;  // tools request a few keys for thousands of topics
+    if (key.internal && !find_raw_value(overrides, key.name)) continue;
+    auto value = string_or_null(override_or_default(key, overrides, query.layers));
+    auto synonyms = override_synonyms(query.layers, key, overrides, value.value_or(""), override_source);
     // A group config without a broker-level default lists its built-in default as a synonym, even if it is overridden.
-    if (own == ConfigSource::group && (places.empty() || key.broker_keys.empty())) {
-      const auto fallback = text_or_null(topic_default_value(key, asked.layers.effective));
-      places.push_back({std::string(key.name), fallback.value_or(""), ConfigSource::default_config});
+    if (override_source == ConfigSource::group && (synonyms.empty() || key.broker_keys.empty())) {
+      const auto fallback = string_or_null(topic_default_value(key, query.layers.effective));
+      synonyms.push_back({std::string(key.name), fallback.value_or(""), ConfigSource::default_config});
     }
-    result.configs.push_back(entry(asked, key.name, std::move(value), &key, is_shown_read_only(table, key), places));
+    result.configs.push_back(
+        entry(query, key.name, std::move(value), &key, is_reported_read_only(table, key), synonyms));
   }
 }
 
-void describe_this_broker(const Asked& asked, Result& result) {
-  const auto& effective = asked.layers.effective;
+void describe_this_broker(const DescribeQuery& query, Result& result) {
+  const auto& effective = query.layers.effective;
   std::set<std::string_view> names;
   for (const auto table : {ConfigTable::broker, ConfigTable::moldau})
     for (const auto& key : config_keys(table))
@@ -117,104 +121,103 @@ void describe_this_broker(const Asked& asked, Result& result) {
     if (!key) key = find_config_key(ConfigTable::broker_dynamic, name);
     std::optional<std::string> value;
     if (key && key->name == name && find_node_key(name))
-      value = text_or_null(node_value(effective, name));
-    else if (const auto* text = find_given(effective, name))
+      value = string_or_null(node_value(effective, name));
+    else if (const auto* text = find_raw_value(effective, name))
       value = *text;
     // Kafka reports listener-prefixed and unknown keys as read-only.
     const bool read_only = !key || key->name != name || key->update_mode == UpdateMode::read_only;
-    result.configs.push_back(
-        entry(asked, name, std::move(value), key, read_only, places_where_set(asked.layers, name)));
+    result.configs.push_back(entry(query, name, std::move(value), key, read_only, config_synonyms(query.layers, name)));
   }
 }
 
-void describe_all_brokers(const Asked& asked, Result& result) {
-  for (const auto& [name, text] : asked.layers.dynamic_default) {
+void describe_cluster_defaults(const DescribeQuery& query, Result& result) {
+  for (const auto& [name, text] : query.layers.dynamic_default) {
     const auto* key = find_node_key(name);
     if (!key) key = find_config_key(ConfigTable::broker_dynamic, name);
-    auto places = places_where_set(asked.layers, name);
-    std::erase_if(places, [](const auto& each) { return each.source != ConfigSource::dynamic_default_broker; });
+    auto synonyms = config_synonyms(query.layers, name);
+    std::erase_if(synonyms, [](const auto& item) { return item.source != ConfigSource::dynamic_default_broker; });
     const bool read_only = !key || key->name != name;
-    result.configs.push_back(entry(asked, name, text, key, read_only, places));
+    result.configs.push_back(entry(query, name, text, key, read_only, synonyms));
   }
 }
 
-void describe_client_metrics(const Asked& asked, const std::string& name, Result& result) {
-  const auto& overrides = asked.image.find_configs(ResourceType::client_metrics, name);
+void describe_client_metrics(const DescribeQuery& query, const std::string& name, Result& result) {
+  const auto& overrides = query.image.find_configs(ResourceType::client_metrics, name);
   for (const auto& key : config_keys(ConfigTable::client_metrics)) {
-    const auto* text = find_given(overrides, key.name);
-    std::vector<ConfigSynonymValue> places;
-    if (text) places.push_back({std::string(key.name), *text, ConfigSource::client_metrics});
-    auto value = text ? std::optional(*text) : text_or_null(default_config_value(key));
-    result.configs.push_back(entry(asked, key.name, std::move(value), &key, false, places));
+    const auto* text = find_raw_value(overrides, key.name);
+    std::vector<ConfigSynonymValue> synonyms;
+    if (text) synonyms.push_back({std::string(key.name), *text, ConfigSource::client_metrics});
+    auto value = text ? std::optional(*text) : string_or_null(default_config_value(key));
+    result.configs.push_back(entry(query, key.name, std::move(value), &key, false, synonyms));
   }
 }
 
-void describe_logger(const Asked& asked, Result& result) {
+void describe_logger(const DescribeQuery& query, Result& result) {
   Entry root;
   root.name = "root";
-  root.value = std::string(asked.context.log_level);
+  root.value = std::string(query.context.log_level);
   root.config_source = static_cast<int8_t>(ConfigSource::dynamic_broker_logger);
   root.documentation = std::nullopt;
   result.configs.push_back(std::move(root));
 }
 
 // `or_empty` is inserted into the message for BROKER resources, which also allow an empty name.
-ApiError check_this_node(const Asked& asked, const std::string& name, std::string_view or_empty) {
+ApiError check_this_node(const DescribeQuery& query, const std::string& name, std::string_view or_empty) {
   const auto id = parse_integer(name, INT32_MIN, INT32_MAX);
   if (!id) return invalid_request(fmt::format("Broker id must be an integer, but it is: {}", name));
-  if (*id != asked.context.node_id)
+  if (*id != query.context.node_id)
     return invalid_request(
-        fmt::format("Unexpected broker id, expected {}{} but received {}", asked.context.node_id, or_empty, name));
+        fmt::format("Unexpected broker id, expected {}{} but received {}", query.context.node_id, or_empty, name));
   return {};
 }
 
 // Retired configs stay visible so that operators can find and remove them.
-void describe_retired(const Asked& asked, const ConfigMap& overrides, Result& result) {
+void describe_retired(const DescribeQuery& query, const ConfigMap& overrides, Result& result) {
   for (const std::string_view name : retired_topic_keys) {
-    const std::string* text = find_given(overrides, name);
+    const std::string* text = find_raw_value(overrides, name);
     if (text == nullptr) continue;
     ConfigKey key{};
     key.type = ConfigType::long_;
     key.standing = Standing::effective;  // otherwise the documentation would imply future support
     key.description = retired_keys_advice;
-    result.configs.push_back(entry(asked, name, *text, &key, true, {{std::string(name), *text, ConfigSource::topic}}));
+    result.configs.push_back(entry(query, name, *text, &key, true, {{std::string(name), *text, ConfigSource::topic}}));
   }
 }
 
-ApiError describe_topic(const Asked& asked, const std::string& name, Result& result) {
-  if (auto problem = protocol::invalid_topic_name(name))
-    return {ErrorCode::invalid_topic_exception, std::move(*problem)};
-  if (!asked.image.find_topic(name)) return {ErrorCode::unknown_topic_or_partition, ""};
-  const ConfigMap& overrides = asked.image.find_configs(ResourceType::topic, name);
-  describe_overridable(asked, ConfigTable::topic, overrides, ConfigSource::topic, result);
-  describe_retired(asked, overrides, result);
+ApiError describe_topic(const DescribeQuery& query, const std::string& name, Result& result) {
+  if (auto error_message = protocol::invalid_topic_name(name))
+    return {ErrorCode::invalid_topic_exception, std::move(*error_message)};
+  if (!query.image.find_topic(name)) return {ErrorCode::unknown_topic_or_partition, ""};
+  const ConfigMap& overrides = query.image.find_configs(ResourceType::topic, name);
+  describe_overridable(query, ConfigTable::topic, overrides, ConfigSource::topic, result);
+  describe_retired(query, overrides, result);
   return {};
 }
 
-ApiError describe(const Asked& asked, int8_t type, const std::string& name, Result& result) {
+ApiError describe(const DescribeQuery& query, int8_t type, const std::string& name, Result& result) {
   switch (static_cast<ResourceType>(type)) {
     case ResourceType::topic:
-      return describe_topic(asked, name, result);
+      return describe_topic(query, name, result);
     case ResourceType::broker:
       if (name.empty()) {
-        describe_all_brokers(asked, result);
+        describe_cluster_defaults(query, result);
         return {};
       }
-      if (auto error = check_this_node(asked, name, " or empty string,"); !error.is_none()) return error;
-      describe_this_broker(asked, result);
+      if (auto error = check_this_node(query, name, " or empty string,"); !error.is_none()) return error;
+      describe_this_broker(query, result);
       return {};
     case ResourceType::broker_logger:
       if (name.empty()) return invalid_request("Broker id must not be empty");
-      if (auto error = check_this_node(asked, name, ""); !error.is_none()) return error;
-      describe_logger(asked, result);
+      if (auto error = check_this_node(query, name, ""); !error.is_none()) return error;
+      describe_logger(query, result);
       return {};
     case ResourceType::client_metrics:
       if (name.empty()) return invalid_request("Client metrics subscription name must not be empty");
-      describe_client_metrics(asked, name, result);
+      describe_client_metrics(query, name, result);
       return {};
     case ResourceType::group:
       if (name.empty()) return invalid_request("Group name must not be empty");
-      describe_overridable(asked, ConfigTable::group, asked.image.find_configs(ResourceType::group, name),
+      describe_overridable(query, ConfigTable::group, query.image.find_configs(ResourceType::group, name),
                            ConfigSource::group, result);
       return {};
     case ResourceType::unknown:
@@ -223,29 +226,29 @@ ApiError describe(const Asked& asked, int8_t type, const std::string& name, Resu
   return invalid_request(fmt::format("Unsupported resource type: {}", type));
 }
 
-bool is_described(int8_t type) { return type == 2 || type == 4 || type == 8 || type == 16 || type == 32; }
+bool is_supported_resource_type(int8_t type) { return type == 2 || type == 4 || type == 8 || type == 16 || type == 32; }
 
 }  // namespace
 
 protocol::DescribeConfigsResponse describe_configs(const Request& request, const ConfigContext& context,
                                                    const MetadataImage& image) {
-  MOLDAU_ASSERT(context.fixed);
-  const auto layers = broker_layers(*context.fixed, image, context.node_id);
-  Asked asked{request, context, image, layers};
+  MOLDAU_ASSERT(context.static_config);
+  const auto layers = broker_layers(*context.static_config, image, context.node_id);
+  DescribeQuery query{request, context, image, layers};
   Response response;
   for (const auto& resource : request.resources) {
     Result result;
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
-    asked.keys.clear();
+    query.keys.clear();
     if (resource.configuration_keys)
-      asked.keys.insert(resource.configuration_keys->begin(), resource.configuration_keys->end());
-    auto error = describe(asked, resource.resource_type, resource.resource_name, result);
+      query.keys.insert(resource.configuration_keys->begin(), resource.configuration_keys->end());
+    auto error = describe(query, resource.resource_type, resource.resource_name, result);
     if (!error.is_none()) {
       result.error_code = error.code;
       result.error_message = std::move(error.message);
     } else {
-      std::erase_if(result.configs, [&](const Entry& each) { return !asked.wants(each.name); });
+      std::erase_if(result.configs, [&](const Entry& item) { return !query.is_requested(item.name); });
     }
     response.results.push_back(std::move(result));
   }
@@ -255,18 +258,19 @@ protocol::DescribeConfigsResponse describe_configs(const Request& request, const
 std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_new_topic(const ConfigMap& overrides,
                                                                                       const ConfigContext& context,
                                                                                       const MetadataImage& image) {
-  MOLDAU_ASSERT(context.fixed);
-  const auto layers = broker_layers(*context.fixed, image, context.node_id);
+  MOLDAU_ASSERT(context.static_config);
+  const auto layers = broker_layers(*context.static_config, image, context.node_id);
   std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> configs;
   for (const auto& key : config_keys(ConfigTable::topic)) {
-    if (key.internal && !find_given(overrides, key.name)) continue;
-    auto value = text_or_null(own_or_default(key, overrides, layers));
-    const auto places = places_of(layers, key, overrides, value.value_or(""), ConfigSource::topic);
+    if (key.internal && !find_raw_value(overrides, key.name)) continue;
+    auto value = string_or_null(override_or_default(key, overrides, layers));
+    const auto synonyms = override_synonyms(layers, key, overrides, value.value_or(""), ConfigSource::topic);
     protocol::CreateTopicsResponse::CreatableTopicConfigs config;
     config.name = key.name;
     config.value = std::move(value);
-    config.read_only = is_shown_read_only(ConfigTable::topic, key);
-    config.config_source = static_cast<int8_t>(places.empty() ? ConfigSource::default_config : places.front().source);
+    config.read_only = is_reported_read_only(ConfigTable::topic, key);
+    config.config_source =
+        static_cast<int8_t>(synonyms.empty() ? ConfigSource::default_config : synonyms.front().source);
     configs.push_back(std::move(config));
   }
   return configs;
@@ -275,14 +279,14 @@ std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_new_
 protocol::ListConfigResourcesResponse list_config_resources(const protocol::ListConfigResourcesRequest& request,
                                                             int16_t version, const MetadataImage& image) {
   protocol::ListConfigResourcesResponse response;
-  std::set<int8_t> wanted(request.resource_types.begin(), request.resource_types.end());
-  if (version == 0) wanted = {static_cast<int8_t>(ResourceType::client_metrics)};
-  if (!std::ranges::all_of(wanted, is_described)) {
+  std::set<int8_t> requested_types(request.resource_types.begin(), request.resource_types.end());
+  if (version == 0) requested_types = {static_cast<int8_t>(ResourceType::client_metrics)};
+  if (!std::ranges::all_of(requested_types, is_supported_resource_type)) {
     response.error_code = ErrorCode::unsupported_version;
     return response;
   }
-  const auto is_wanted = [&](ResourceType type) {
-    return wanted.empty() || wanted.contains(static_cast<int8_t>(type));
+  const auto is_requested = [&](ResourceType type) {
+    return requested_types.empty() || requested_types.contains(static_cast<int8_t>(type));
   };
   const auto add = [&](ResourceType type, std::string name) {
     protocol::ListConfigResourcesResponse::ConfigResource resource;
@@ -291,13 +295,13 @@ protocol::ListConfigResourcesResponse list_config_resources(const protocol::List
     response.config_resources.push_back(std::move(resource));
   };
   for (const auto type : {ResourceType::group, ResourceType::client_metrics})
-    if (is_wanted(type))
+    if (is_requested(type))
       for (const auto& [resource, values] : image.configs)
         if (resource.type == type) add(type, resource.name);
   for (const auto type : {ResourceType::broker_logger, ResourceType::broker})
-    if (is_wanted(type))
+    if (is_requested(type))
       for (const auto& [id, broker] : image.brokers) add(type, fmt::format("{}", id));
-  if (is_wanted(ResourceType::topic))
+  if (is_requested(ResourceType::topic))
     for (const auto& [name, topic] : image.topics_by_name) add(ResourceType::topic, name);
   return response;
 }

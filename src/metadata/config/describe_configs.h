@@ -17,9 +17,9 @@ namespace moldau::metadata {
 // Node state that is not part of the metadata image.
 struct ConfigContext {
   int32_t node_id = 1;
-  const ConfigMap* fixed = nullptr;     // LoadedConfig::static_config
-  bool is_controller = false;           // may alter any node's configs, and skips checks against `static_config`
-  std::string_view log_level = "INFO";  // of "root", the only logger: TRACE, DEBUG, INFO, WARN, ERROR, FATAL
+  const ConfigMap* static_config = nullptr;  // LoadedConfig::static_config
+  bool is_controller = false;                // may alter any node's configs, and skips checks against `static_config`
+  std::string_view log_level = "INFO";       // of "root", the only logger: TRACE, DEBUG, INFO, WARN, ERROR, FATAL
 };
 
 // Returns the same errors as Kafka for an unknown topic, another broker's id, an empty name or an unknown resource

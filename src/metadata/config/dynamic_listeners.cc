@@ -13,14 +13,14 @@ namespace {
 
 // Each listener uses a file descriptor, and possibly a copy of the truststore.
 constexpr size_t max_added_listeners = 64;
-constexpr size_t max_problem_bytes = 1000;
+constexpr size_t max_error_bytes = 1000;
 
 const ListenerEndpoint* find_listener(const std::vector<ListenerEndpoint>& endpoints, std::string_view name) {
   const auto found = std::ranges::find(endpoints, name, &ListenerEndpoint::name);
   return found == endpoints.end() ? nullptr : &*found;
 }
 
-auto protocol_is_fixed(std::string_view name) {
+auto protocol_change_error(std::string_view name) {
   return fail(fmt::format("Security protocol cannot be updated for existing listener {}", name));
 }
 
@@ -36,54 +36,54 @@ bool leaves_advertised_address(const ListenerEndpoint& advertised, const Listene
 
 // Returns the listener-prefixed configs, except those that Kafka can update on an existing listener: keystores,
 // truststores and limits.
-ConfigMap fixed_listener_settings(const ConfigMap& config, std::string_view listener_name) {
+ConfigMap immutable_listener_configs(const ConfigMap& config, std::string_view listener_name) {
   const std::string prefix = fmt::format("listener.name.{}.", lower_case(listener_name));
   ConfigMap settings;
-  for (auto at = config.lower_bound(prefix); at != config.end() && at->first.starts_with(prefix); ++at) {
-    const std::string_view key = std::string_view(at->first).substr(prefix.size());
-    constexpr std::string_view changing[] = {"ssl.keystore.", "ssl.truststore.", "ssl.key.password", "max.connection",
-                                             "num.network.threads"};
-    if (std::ranges::none_of(changing, [key](std::string_view start) { return key.starts_with(start); }))
-      settings.insert(*at);
+  for (auto it = config.lower_bound(prefix); it != config.end() && it->first.starts_with(prefix); ++it) {
+    const std::string_view key = std::string_view(it->first).substr(prefix.size());
+    constexpr std::string_view reconfigurable[] = {"ssl.keystore.", "ssl.truststore.", "ssl.key.password",
+                                                   "max.connection", "num.network.threads"};
+    if (std::ranges::none_of(reconfigurable, [key](std::string_view start) { return key.starts_with(start); }))
+      settings.insert(*it);
   }
   return settings;
 }
 
 }  // namespace
 
-bool has_same_address(const ListenerEndpoint& bound, const ListenerEndpoint& wanted) {
-  return bound.host == wanted.host && (wanted.port == 0 || wanted.port == bound.port);
+bool has_same_address(const ListenerEndpoint& bound, const ListenerEndpoint& desired) {
+  return bound.host == desired.host && (desired.port == 0 || desired.port == bound.port);
 }
 
-result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const NetworkConfig& started,
+result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const NetworkConfig& initial,
                                                                      const EffectiveConfig& effective) {
-  const size_t in_file = started.listeners.size() + started.controller_listeners.size();
-  if (node_list(effective, "listeners").size() > in_file + max_added_listeners)
+  const size_t static_count = initial.listeners.size() + initial.controller_listeners.size();
+  if (node_list(effective, "listeners").size() > static_count + max_added_listeners)
     return fail(fmt::format("listeners: at most {} can be added dynamically", max_added_listeners));
   NetworkConfig next;
-  std::vector<std::string> problems;
-  read_listeners(effective, "localhost", next, problems);
+  std::vector<std::string> errors;
+  read_listeners(effective, "localhost", next, errors);
   // Truncate the message: it quotes the value, and may end up in the log and the health check.
-  if (!problems.empty()) return fail(problems.front().substr(0, max_problem_bytes));
-  if (next.controller_protocol != started.controller_protocol)
-    return protocol_is_fixed(started.controller_listener_name);
-  for (const ListenerEndpoint& before : started.controller_listeners) {
+  if (!errors.empty()) return fail(errors.front().substr(0, max_error_bytes));
+  if (next.controller_protocol != initial.controller_protocol)
+    return protocol_change_error(initial.controller_listener_name);
+  for (const ListenerEndpoint& before : initial.controller_listeners) {
     const ListenerEndpoint* after = find_listener(next.controller_listeners, before.name);
     MOLDAU_ASSERT_MSG(after != nullptr, "read_listeners() requires all controller listeners");
-    if (after->protocol != before.protocol) return protocol_is_fixed(before.name);
+    if (after->protocol != before.protocol) return protocol_change_error(before.name);
     if (!has_same_address(before, *after))
       return fail(
           fmt::format("listeners: the address of controller listener {} can be changed only in the static config file",
                       before.name));
   }
-  for (const ListenerEndpoint& advertised : started.advertised_listeners) {
+  for (const ListenerEndpoint& advertised : initial.advertised_listeners) {
     const ListenerEndpoint* after = find_listener(next.listeners, advertised.name);
     if (after == nullptr)
       return fail(fmt::format(
           "Advertised listeners must be a subset of listeners: {} can be removed only in the static config file",
           advertised.name));
-    if (after->protocol != advertised.protocol) return protocol_is_fixed(advertised.name);
-    if (leaves_advertised_address(advertised, *find_listener(started.listeners, advertised.name), *after))
+    if (after->protocol != advertised.protocol) return protocol_change_error(advertised.name);
+    if (leaves_advertised_address(advertised, *find_listener(initial.listeners, advertised.name), *after))
       return fail(
           fmt::format("listeners: {} is advertised at its current address, which can therefore be changed only in the "
                       "static config file",
@@ -94,15 +94,15 @@ result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const Netwo
 
 result<void, std::string> check_listener_change(const ConfiguredListeners& before, const ConfiguredListeners& after) {
   const auto changes = [&](std::string_view key) {
-    return node_text(before.config, key) != node_text(after.config, key);
+    return node_string(before.config, key) != node_string(after.config, key);
   };
   const bool changes_listeners = changes("listeners") || changes("listener.security.protocol.map");
   for (const ListenerEndpoint& existing : before.endpoints) {
     const ListenerEndpoint* next = find_listener(after.endpoints, existing.name);
     if (next == nullptr) continue;
-    if (next->protocol != existing.protocol) return protocol_is_fixed(existing.name);
-    if (changes_listeners &&
-        fixed_listener_settings(before.config, existing.name) != fixed_listener_settings(after.config, existing.name))
+    if (next->protocol != existing.protocol) return protocol_change_error(existing.name);
+    if (changes_listeners && immutable_listener_configs(before.config, existing.name) !=
+                                 immutable_listener_configs(after.config, existing.name))
       return fail(
           fmt::format("Configs cannot be updated dynamically for existing listener {} together with listeners or "
                       "listener.security.protocol.map: send two requests",

@@ -15,7 +15,7 @@ namespace moldau::metadata {
 
 // Returns the broker listeners configured in `effective`, for a node that started with `initial`. The error is a
 // user-facing message.
-[[nodiscard]] result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const NetworkConfig& started,
+[[nodiscard]] result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const NetworkConfig& initial,
                                                                                    const EffectiveConfig& effective);
 
 // A node's broker listeners, and the config that they were derived from.
@@ -29,6 +29,6 @@ struct ConfiguredListeners {
                                                               const ConfiguredListeners& after);
 
 // Whether a socket bound for `bound` can also serve `desired`. Port 0 matches any port.
-[[nodiscard]] bool has_same_address(const ListenerEndpoint& bound, const ListenerEndpoint& wanted);
+[[nodiscard]] bool has_same_address(const ListenerEndpoint& bound, const ListenerEndpoint& desired);
 
 }  // namespace moldau::metadata

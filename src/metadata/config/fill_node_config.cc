@@ -15,18 +15,18 @@ namespace {
 
 // Reads config values into fields, narrowing them to the field's type.
 struct Reader {
-  const ConfigMap& given;
+  const ConfigMap& props;
 
   template <std::integral Number>
   void operator()(std::string_view key, Number& field) const {
     if constexpr (std::same_as<Number, bool>)
-      field = node_boolean(given, key);
+      field = node_boolean(props, key);
     else
-      field = static_cast<Number>(node_integer(given, key));
+      field = static_cast<Number>(node_integer(props, key));
   }
 };
 
-void fill_network(const Reader& read, NetworkConfig& network, std::vector<std::string>& problems) {
+void fill_network(const Reader& read, NetworkConfig& network, std::vector<std::string>& errors) {
   read("socket.send.buffer.bytes", network.socket_send_buffer_bytes);
   read("socket.receive.buffer.bytes", network.socket_receive_buffer_bytes);
   read("socket.listen.backlog.size", network.socket_listen_backlog_size);
@@ -38,27 +38,28 @@ void fill_network(const Reader& read, NetworkConfig& network, std::vector<std::s
   read("max.request.partition.size.limit", network.max_request_partition_size_limit);
   // Kafka accepts any number here, and fails later when it binds the socket.
   for (const std::string_view key : {"socket.send.buffer.bytes", "socket.receive.buffer.bytes"})
-    if (const int64_t size_bytes = node_integer(read.given, key); size_bytes < 1 && size_bytes != -1)
-      problems.push_back(
+    if (const int64_t size_bytes = node_integer(read.props, key); size_bytes < 1 && size_bytes != -1)
+      errors.push_back(
           fmt::format("{}: {} is not a valid buffer size; use at least 1, or -1 for the OS default", key, size_bytes));
 }
 
 // List parsing drops duplicates, as in Kafka, but a duplicate log directory is probably a typo for another disk.
-void refuse_repeats(const ConfigMap& given, std::string_view key, std::vector<std::string>& problems) {
-  const auto* text = find_given(given, key);
+void reject_duplicates(const ConfigMap& props, std::string_view key, std::vector<std::string>& errors) {
+  const auto* text = find_raw_value(props, key);
   if (!text) return;
   auto entries = split_list(*text);
   std::ranges::sort(entries);
-  const auto again = std::ranges::adjacent_find(entries);
-  if (again != entries.end()) problems.push_back(fmt::format("{} lists {} twice: remove the duplicate", key, *again));
+  const auto duplicate = std::ranges::adjacent_find(entries);
+  if (duplicate != entries.end())
+    errors.push_back(fmt::format("{} lists {} twice: remove the duplicate", key, *duplicate));
 }
 
-void fill_logs(const Reader& read, LogDirsConfig& logs, std::vector<std::string>& problems) {
-  const std::string_view key = find_given(read.given, "log.dirs") ? "log.dirs" : "log.dir";
-  logs.log_dirs = named_log_dirs(read.given);
-  refuse_repeats(read.given, key, problems);
-  if (logs.log_dirs.empty()) problems.push_back("log.dirs: at least one directory must be specified");
-  logs.metadata_log_dir = node_text(read.given, "metadata.log.dir");
+void fill_logs(const Reader& read, LogDirsConfig& logs, std::vector<std::string>& errors) {
+  const std::string_view key = find_raw_value(read.props, "log.dirs") ? "log.dirs" : "log.dir";
+  logs.log_dirs = configured_log_dirs(read.props);
+  reject_duplicates(read.props, key, errors);
+  if (logs.log_dirs.empty()) errors.push_back("log.dirs: at least one directory must be specified");
+  logs.metadata_log_dir = node_string(read.props, "metadata.log.dir");
   if (logs.metadata_log_dir.empty() && !logs.log_dirs.empty()) logs.metadata_log_dir = logs.log_dirs.front();
   read("log.retention.check.interval.ms", logs.log_retention_check_interval_ms);
   read("log.flush.offset.checkpoint.interval.ms", logs.log_flush_offset_checkpoint_interval_ms);
@@ -67,41 +68,41 @@ void fill_logs(const Reader& read, LogDirsConfig& logs, std::vector<std::string>
   read("producer.id.expiration.check.interval.ms", logs.producer_id_expiration_check_interval_ms);
 }
 
-bool is_own_controller(const HostPort& server, const NetworkConfig& network) {
+bool is_local_controller(const HostPort& server, const NetworkConfig& network) {
   const bool is_loopback = server.host == "localhost" || server.host == "127.0.0.1" || server.host == "::1";
-  const auto is_here = [&](const ListenerEndpoint& listener) {
+  const auto is_local = [&](const ListenerEndpoint& listener) {
     return listener.port == server.port && (is_loopback || listener.host == server.host);
   };
-  return std::ranges::any_of(network.controller_listeners, is_here) ||
-         std::ranges::any_of(network.advertised_controller_listeners, is_here);
+  return std::ranges::any_of(network.controller_listeners, is_local) ||
+         std::ranges::any_of(network.advertised_controller_listeners, is_local);
 }
 
-void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>& problems) {
+void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>& errors) {
   auto& quorum = node.quorum;
-  for (const auto& text : node_list(read.given, "controller.quorum.voters")) {
+  for (const auto& text : node_list(read.props, "controller.quorum.voters")) {
     if (auto voter = parse_voter(text))
       quorum.voters.push_back({NodeId(voter->id), std::move(voter->address.host), voter->address.port});
   }
   const bool is_voter = std::ranges::find(quorum.voters, node.node_id, &QuorumVoter::id) != quorum.voters.end();
   if (node.is_controller) {
     if (!quorum.voters.empty() && !is_voter)
-      problems.push_back(
+      errors.push_back(
           fmt::format("controller.quorum.voters: node {} is a controller and must be among the voters", node.node_id));
   } else if (is_voter) {
-    problems.push_back(
+    errors.push_back(
         fmt::format("controller.quorum.voters: node {} is only a broker (process.roles) and must not be among the "
                     "voters",
                     node.node_id));
   }
-  quorum.bootstrap_servers = node_list(read.given, "controller.quorum.bootstrap.servers");
+  quorum.bootstrap_servers = node_list(read.props, "controller.quorum.bootstrap.servers");
   for (const std::string& text : quorum.bootstrap_servers)
-    if (auto server = parse_host_port(text); server && !is_own_controller(*server, node.network))
+    if (auto server = parse_host_port(text); server && !is_local_controller(*server, node.network))
       quorum.other_bootstrap_servers.push_back(*std::move(server));
   read("controller.quorum.auto.join.enable", quorum.auto_join_enable);
   if (!node.is_controller && quorum.voters.empty() && quorum.bootstrap_servers.empty())
-    problems.push_back(
+    errors.push_back(
         "a broker needs the address of its controllers: set controller.quorum.bootstrap.servers=HOST:PORT,...");
-  quorum.controller_listener_names = node_list(read.given, "controller.listener.names");
+  quorum.controller_listener_names = node_list(read.props, "controller.listener.names");
   read("controller.quorum.election.timeout.ms", quorum.election_timeout_ms);
   read("controller.quorum.fetch.timeout.ms", quorum.fetch_timeout_ms);
   read("controller.quorum.election.backoff.max.ms", quorum.election_backoff_max_ms);
@@ -132,7 +133,7 @@ void fill_replication(const Reader& read, ReplicationConfig& replication) {
   read("replica.lag.time.max.ms", replication.lag_time_max_ms);
   read("replica.high.watermark.checkpoint.interval.ms", replication.high_watermark_checkpoint_interval_ms);
   // RackAwareReplicaSelector is the only built-in selector.
-  replication.selects_by_rack = !node_text(read.given, "replica.selector.class").empty();
+  replication.selects_by_rack = !node_string(read.props, "replica.selector.class").empty();
 }
 
 // Reads a broker-level group config and its bounds. The bounds of group.TYPE.NAME are group.TYPE.min.NAME and
@@ -147,16 +148,16 @@ void fill_limited(const Reader& read, std::string_view key, LimitedSetting& limi
 
 void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
   consumer.is_enabled =
-      std::ranges::count(node_list(read.given, "group.coordinator.rebalance.protocols"), "consumer") > 0;
+      std::ranges::count(node_list(read.props, "group.coordinator.rebalance.protocols"), "consumer") > 0;
   fill_limited(read, "group.consumer.session.timeout.ms", consumer.session_timeout_ms);
   fill_limited(read, "group.consumer.heartbeat.interval.ms", consumer.heartbeat_interval_ms);
   fill_limited(read, "group.consumer.assignment.interval.ms", consumer.assignment_interval_ms);
   read("group.consumer.max.size", consumer.max_size);
   read("group.consumer.regex.refresh.interval.ms", consumer.regex_refresh_interval_ms);
   consumer.assignors.clear();
-  for (const std::string& assignor : node_list(read.given, "group.consumer.assignors"))  // short name or class name
+  for (const std::string& assignor : node_list(read.props, "group.consumer.assignors"))  // short name or class name
     consumer.assignors.emplace_back(assignor == "range" || assignor.ends_with(".RangeAssignor") ? "range" : "uniform");
-  const std::string policy = lower_case(node_text(read.given, "group.consumer.migration.policy"));
+  const std::string policy = lower_case(node_string(read.props, "group.consumer.migration.policy"));
   consumer.may_upgrade = policy == "upgrade" || policy == "bidirectional";
   consumer.may_downgrade = policy == "downgrade" || policy == "bidirectional";
 }
@@ -180,7 +181,7 @@ void fill_share_groups(const Reader& read, ShareGroupsConfig& share) {
 
 void fill_streams_groups(const Reader& read, StreamsGroupsConfig& streams) {
   streams.is_enabled =
-      std::ranges::count(node_list(read.given, "group.coordinator.rebalance.protocols"), "streams") > 0;
+      std::ranges::count(node_list(read.props, "group.coordinator.rebalance.protocols"), "streams") > 0;
   fill_limited(read, "group.streams.session.timeout.ms", streams.session_timeout_ms);
   fill_limited(read, "group.streams.heartbeat.interval.ms", streams.heartbeat_interval_ms);
   fill_limited(read, "group.streams.assignment.interval.ms", streams.assignment_interval_ms);
@@ -190,7 +191,7 @@ void fill_streams_groups(const Reader& read, StreamsGroupsConfig& streams) {
   read("group.streams.task.offset.interval.ms", streams.task_offset_interval_ms.value);
   read("group.streams.min.task.offset.interval.ms", streams.task_offset_interval_ms.min);
   read("group.streams.acceptable.recovery.lag", streams.acceptable_recovery_lag);
-  streams.rack_aware_assignment_tags = node_list(read.given, "group.streams.rack.aware.assignment.tags");
+  streams.rack_aware_assignment_tags = node_list(read.props, "group.streams.rack.aware.assignment.tags");
   read("group.streams.max.size", streams.max_size);
 }
 
@@ -204,7 +205,7 @@ void fill_groups(const Reader& read, GroupsConfig& groups) {
   fill_streams_groups(read, groups.streams);
   read("offset.metadata.max.bytes", groups.offset_metadata_max_bytes);
   read("offsets.commit.timeout.ms", groups.offsets_commit_timeout_ms);
-  groups.offsets_retention_ms = node_integer(read.given, "offsets.retention.minutes") * 60 * 1000;
+  groups.offsets_retention_ms = node_integer(read.props, "offsets.retention.minutes") * 60 * 1000;
   read("offsets.retention.check.interval.ms", groups.offsets_retention_check_interval_ms);
   read("offsets.topic.num.partitions", groups.offsets_topic_num_partitions);
   read("offsets.topic.replication.factor", groups.offsets_topic_replication_factor);
@@ -225,44 +226,44 @@ void fill_transactions(const Reader& read, TransactionsConfig& transactions) {
   read("add.partitions.to.txn.retry.backoff.max.ms", transactions.add_partitions_retry_backoff_max_ms);
 }
 
-void fill_own(const Reader& read, OwnConfig& own, std::vector<std::string>& problems) {
-  const auto listener = node_text(read.given, "moldau.http.listener");
+void fill_moldau_config(const Reader& read, MoldauConfig& extensions, std::vector<std::string>& errors) {
+  const auto listener = node_string(read.props, "moldau.http.listener");
   if (listener.empty()) {
-    own.http_port.reset();
+    extensions.http_port.reset();
   } else if (auto address = parse_host_port(listener)) {
-    own.http_host = std::move(address->host);
-    own.http_port = address->port;
+    extensions.http_host = std::move(address->host);
+    extensions.http_port = address->port;
   } else {
-    problems.push_back(fmt::format(
+    errors.push_back(fmt::format(
         "moldau.http.listener: {} is not of the form HOST:PORT; leave it empty to disable the listener", listener));
   }
-  read("moldau.connections.max", own.connections_max);
-  if (find_given(read.given, "moldau.memory.limit.bytes"))
-    own.memory_limit_bytes = node_integer(read.given, "moldau.memory.limit.bytes");
-  if (find_given(read.given, "moldau.request.memory.bytes"))
-    own.request_memory_bytes = node_integer(read.given, "moldau.request.memory.bytes");
-  read("moldau.request.receive.timeout.ms", own.request_receive_timeout_ms);
-  read("moldau.shards.share.threads", own.shards_share_threads);
-  if (find_given(read.given, "moldau.shards"))
-    own.shards = static_cast<int32_t>(node_integer(read.given, "moldau.shards"));
+  read("moldau.connections.max", extensions.connections_max);
+  if (find_raw_value(read.props, "moldau.memory.limit.bytes"))
+    extensions.memory_limit_bytes = node_integer(read.props, "moldau.memory.limit.bytes");
+  if (find_raw_value(read.props, "moldau.request.memory.bytes"))
+    extensions.request_memory_bytes = node_integer(read.props, "moldau.request.memory.bytes");
+  read("moldau.request.receive.timeout.ms", extensions.request_receive_timeout_ms);
+  read("moldau.shards.share.threads", extensions.shards_share_threads);
+  if (find_raw_value(read.props, "moldau.shards"))
+    extensions.shards = static_cast<int32_t>(node_integer(read.props, "moldau.shards"));
 }
 
-void fill_authorizer(const ConfigMap& given, std::optional<AuthorizerConfig>& authorizer,
-                     std::vector<std::string>& problems) {
-  if (node_text(given, "authorizer.class.name").empty()) return;
+void fill_authorizer(const ConfigMap& props, std::optional<AuthorizerConfig>& authorizer,
+                     std::vector<std::string>& errors) {
+  if (node_string(props, "authorizer.class.name").empty()) return;
   authorizer.emplace();
-  if (const auto* everyone = find_given(given, "allow.everyone.if.no.acl.found"))
+  if (const auto* everyone = find_raw_value(props, "allow.everyone.if.no.acl.found"))
     authorizer->allow_everyone_if_no_acl_found = lower_case(trimmed(*everyone)) == "true";
-  const auto* users = find_given(given, "super.users");
+  const auto* users = find_raw_value(props, "super.users");
   for (std::string_view rest = users ? std::string_view(*users) : ""; !rest.empty();) {
     const size_t end = std::min(rest.find(';'), rest.size());
     const std::string user(trimmed(rest.substr(0, end)));
     rest.remove_prefix(std::min(end + 1, rest.size()));
     if (user.empty()) continue;
     if (user.find(':') == std::string::npos)
-      problems.push_back(fmt::format("super.users: {0} is not of the form TYPE:NAME; write User:{0}", user));
+      errors.push_back(fmt::format("super.users: {0} is not of the form TYPE:NAME; write User:{0}", user));
     else if (user.find(",User:") != std::string::npos)
-      problems.push_back(fmt::format("super.users: {} looks like several users; separate them with semicolons", user));
+      errors.push_back(fmt::format("super.users: {} looks like several users; separate them with semicolons", user));
     else
       authorizer->super_users.push_back(user);
   }
@@ -270,29 +271,29 @@ void fill_authorizer(const ConfigMap& given, std::optional<AuthorizerConfig>& au
 
 }  // namespace
 
-void fill_node_config(const ConfigMap& given, NodeConfig& node, std::vector<std::string>& problems) {
-  const Reader read{given};
-  node.node_id = NodeId(static_cast<int32_t>(node_integer(given, "node.id")));
-  if (auto rack = node_text(given, "broker.rack"); !rack.empty()) node.rack = std::move(rack);
-  fill_network(read, node.network, problems);
-  fill_logs(read, node.logs, problems);
+void fill_node_config(const ConfigMap& props, NodeConfig& node, std::vector<std::string>& errors) {
+  const Reader read{props};
+  node.node_id = NodeId(static_cast<int32_t>(node_integer(props, "node.id")));
+  if (auto rack = node_string(props, "broker.rack"); !rack.empty()) node.rack = std::move(rack);
+  fill_network(read, node.network, errors);
+  fill_logs(read, node.logs, errors);
   read("auto.create.topics.enable", node.topics.auto_create_topics_enable);
   read("delete.topic.enable", node.topics.delete_topic_enable);
   read("num.partitions", node.topics.num_partitions);
-  if (find_given(given, "default.replication.factor"))
+  if (find_raw_value(props, "default.replication.factor"))
     read("default.replication.factor", node.topics.default_replication_factor);
-  node.topic_defaults = topic_defaults(given);
+  node.topic_defaults = topic_defaults(props);
   read("fetch.max.bytes", node.fetch.fetch_max_bytes);
   read("max.incremental.fetch.session.cache.slots", node.fetch.max_incremental_fetch_session_cache_slots);
-  const auto roles = node_list(given, "process.roles");
+  const auto roles = node_list(props, "process.roles");
   node.is_broker = std::ranges::find(roles, "broker") != roles.end();
   node.is_controller = std::ranges::find(roles, "controller") != roles.end();
   fill_replication(read, node.replication);
-  fill_quorum(read, node, problems);
+  fill_quorum(read, node, errors);
   fill_groups(read, node.groups);
   fill_transactions(read, node.transactions);
-  fill_own(read, node.own, problems);
-  fill_authorizer(given, node.authorizer, problems);
+  fill_moldau_config(read, node.extensions, errors);
+  fill_authorizer(props, node.authorizer, errors);
 }
 
 }  // namespace moldau::metadata

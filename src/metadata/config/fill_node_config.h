@@ -11,6 +11,6 @@ namespace moldau::metadata {
 
 // Each value must already be individually valid. Appends to `errors` for an inconsistent quorum config, missing or
 // duplicate log directories, and invalid socket buffer sizes, HTTP listener or super.users.
-void fill_node_config(const ConfigMap& given, NodeConfig& node, std::vector<std::string>& problems);
+void fill_node_config(const ConfigMap& props, NodeConfig& node, std::vector<std::string>& errors);
 
 }  // namespace moldau::metadata

@@ -12,7 +12,7 @@ bool is_alphanumeric(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <
 
 }  // namespace
 
-bool is_host_text(std::string_view host) {
+bool has_valid_host_characters(std::string_view host) {
   return std::ranges::all_of(
       host, [](char c) { return is_alphanumeric(c) || std::string_view("-%._:").find(c) != std::string_view::npos; });
 }
@@ -25,7 +25,7 @@ std::optional<HostPort> parse_host_port(std::string_view text) {
   const auto port = parse_integer(port_text, 0, UINT16_MAX);
   auto host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']') && host.size() >= 2) host = host.substr(1, host.size() - 2);
-  if (!port || !is_host_text(host)) return std::nullopt;
+  if (!port || !has_valid_host_characters(host)) return std::nullopt;
   return HostPort{std::string(host), static_cast<uint16_t>(*port)};
 }
 

@@ -19,7 +19,7 @@ struct IdHostPort {
 };
 
 // Whether `host` has only characters that Kafka accepts: letters, digits and - % . _ :
-[[nodiscard]] bool is_host_text(std::string_view host);
+[[nodiscard]] bool has_valid_host_characters(std::string_view host);
 
 [[nodiscard]] std::optional<HostPort> parse_host_port(std::string_view text);
 [[nodiscard]] std::optional<IdHostPort> parse_voter(std::string_view text);

@@ -17,7 +17,7 @@ constexpr Unit time_units[] = {{'H', 3600000}, {'M', 60000}, {'S', 1000}};
 // Consumes an optional "[sign]digits[.fraction]LETTER" for each unit in order, counting them in `components`. Returns
 // false on overflow.
 template <std::size_t n>
-bool take_units(std::string_view& text, const Unit (&units)[n], int64_t& total_ms, int& taken) {
+bool consume_units(std::string_view& text, const Unit (&units)[n], int64_t& total_ms, int& components) {
   for (const auto& unit : units) {
     std::size_t end = !text.empty() && (text[0] == '-' || text[0] == '+') ? 1 : 0;
     const std::size_t first_digit = end;
@@ -37,7 +37,7 @@ bool take_units(std::string_view& text, const Unit (&units)[n], int64_t& total_m
         __builtin_add_overflow(total_ms, part, &total_ms))
       return false;
     text.remove_prefix(end + 1);
-    ++taken;
+    ++components;
   }
   return true;
 }
@@ -50,14 +50,14 @@ std::optional<int64_t> parse_iso_duration_ms(std::string_view text) {
   if (text.empty() || upper_case(text[0]) != 'P') return std::nullopt;
   text.remove_prefix(1);
   int64_t total_ms = 0;
-  int taken = 0;
-  if (!take_units(text, date_units, total_ms, taken)) return std::nullopt;
+  int components = 0;
+  if (!consume_units(text, date_units, total_ms, components)) return std::nullopt;
   if (!text.empty() && upper_case(text[0]) == 'T') {
     text.remove_prefix(1);
-    const int before = taken;
-    if (!take_units(text, time_units, total_ms, taken) || taken == before) return std::nullopt;
+    const int before = components;
+    if (!consume_units(text, time_units, total_ms, components) || components == before) return std::nullopt;
   }
-  if (!text.empty() || taken == 0) return std::nullopt;
+  if (!text.empty() || components == 0) return std::nullopt;
   return negative ? -total_ms : total_ms;
 }
 

@@ -25,13 +25,14 @@ result<void, std::string> check_java_classes(std::string_view name, std::string_
   const JavaClassKey* key = find_java_class_key(name);
   if (key == nullptr || trimmed(text).empty()) return {};
   const bool is_list = find_node_key(key->name)->type == ConfigType::list_;
-  for (const std::string& named : is_list ? split_list(text) : std::vector{std::string(trimmed(text))}) {
-    if (std::ranges::find(key->built_in, named) != key->built_in.end()) continue;
+  for (const std::string& class_name : is_list ? split_list(text) : std::vector{std::string(trimmed(text))}) {
+    if (std::ranges::find(key->built_in, class_name) != key->built_in.end()) continue;
     constexpr size_t max_quoted_bytes = 200;
-    const std::string choice =
+    const std::string alternatives =
         key->built_in.empty() ? "" : fmt::format(" Built in: {}", fmt::join(key->built_in, ", "));
     return fail(fmt::format("{}: {} is not supported, because Moldau cannot load Java classes. {}{}",
-                            name.substr(0, max_quoted_bytes), named.substr(0, max_quoted_bytes), key->advice, choice));
+                            name.substr(0, max_quoted_bytes), class_name.substr(0, max_quoted_bytes), key->advice,
+                            alternatives));
   }
   return {};
 }

@@ -12,7 +12,7 @@ namespace moldau::metadata {
 
 // Populates the listeners of `network` from `props`. `host_name` replaces an empty host in an advertised listener. Each
 // violation is appended to `errors`, in which case `network` must not be used.
-void read_listeners(const ConfigMap& given, const std::string& host_name, NetworkConfig& network,
-                    std::vector<std::string>& problems);
+void read_listeners(const ConfigMap& props, const std::string& host_name, NetworkConfig& network,
+                    std::vector<std::string>& errors);
 
 }  // namespace moldau::metadata

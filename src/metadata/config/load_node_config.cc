@@ -28,66 +28,68 @@ const std::string_view default_server_properties =
 
 namespace {
 
-struct Given {
+struct RawConfig {
   std::string text;
-  std::string where;  // "server.properties:12", "--override"; empty: built in
+  std::string origin;  // "server.properties:12", "--override"; empty: built in
 };
-using GivenMap = std::map<std::string, Given, std::less<>>;
+using RawConfigMap = std::map<std::string, RawConfig, std::less<>>;
 
-std::string at(const Given& given) { return given.where.empty() ? std::string() : given.where + ": "; }
+std::string origin_prefix(const RawConfig& entry) { return entry.origin.empty() ? std::string() : entry.origin + ": "; }
 
-void read_file(const ConfigInput& input, GivenMap& given, std::vector<std::string>& notes, ConfigProblems& problems) {
+void read_file(const ConfigInput& input, RawConfigMap& props, std::vector<std::string>& warnings,
+               ConfigErrors& errors) {
   const auto name = input.file_name.value_or("");
   const auto properties = parse_properties(input.file_name ? input.file_bytes : default_server_properties);
   if (!properties) {
-    problems.push_back(fmt::format("{}:{}: {}", name, properties.error().line, properties.error().message));
+    errors.push_back(fmt::format("{}:{}: {}", name, properties.error().line, properties.error().message));
     return;
   }
   for (const auto& property : *properties) {
-    Given here{property.value, input.file_name ? fmt::format("{}:{}", name, property.line) : std::string()};
-    if (const auto found = given.find(property.key); found != given.end())
-      notes.push_back(fmt::format("{}{} was already set at {}; the later value is used", at(here), property.key,
-                                  found->second.where));
-    given[property.key] = std::move(here);
+    RawConfig entry{property.value, input.file_name ? fmt::format("{}:{}", name, property.line) : std::string()};
+    if (const auto found = props.find(property.key); found != props.end())
+      warnings.push_back(fmt::format("{}{} was already set at {}; the later value is used", origin_prefix(entry),
+                                     property.key, found->second.origin));
+    props[property.key] = std::move(entry);
   }
 }
 
-void read_overrides(const ConfigInput& input, GivenMap& given, ConfigProblems& problems) {
+void read_overrides(const ConfigInput& input, RawConfigMap& props, ConfigErrors& errors) {
   for (const auto& text : input.overrides) {
     const auto equals = text.find('=');
     const auto key = trimmed(std::string_view(text).substr(0, equals));
     if (equals == std::string::npos || key.empty())
-      problems.push_back(fmt::format("--override {}: expected KEY=VALUE", text));
+      errors.push_back(fmt::format("--override {}: expected KEY=VALUE", text));
     else
-      given[std::string(key)] = {text.substr(equals + 1), "--override"};
+      props[std::string(key)] = {text.substr(equals + 1), "--override"};
   }
 }
 
 // Whether authorizer.class.name is set, which also enables the authorizer-specific keys.
-bool has_authorizer(const GivenMap& given) {
-  const auto found = given.find("authorizer.class.name");
-  return found != given.end() && !trimmed(found->second.text).empty();
+bool has_authorizer(const RawConfigMap& props) {
+  const auto found = props.find("authorizer.class.name");
+  return found != props.end() && !trimmed(found->second.text).empty();
 }
 
-void check_unknown(const std::string& name, const Given& given, bool has_authorizer, bool strict,
-                   std::vector<std::string>& notes, ConfigProblems& problems) {
+void check_unknown(const std::string& name, const RawConfig& entry, bool has_authorizer, bool strict,
+                   std::vector<std::string>& warnings, ConfigErrors& errors) {
   if (const auto* removed = find_removed_key(name)) {
-    if (removed->is_of_authorizer && !has_authorizer)
-      notes.push_back(
+    if (removed->is_authorizer_key && !has_authorizer)
+      warnings.push_back(
           fmt::format("{}{} has no effect: without authorizer.class.name, all operations are allowed for every client",
-                      at(given), name));
-    else if (!removed->is_of_authorizer)
-      (strict ? problems : notes)
-          .push_back(fmt::format("{}{} is not a Kafka 4.4 config. {}", at(given), name, removed->instead));
+                      origin_prefix(entry), name));
+    else if (!removed->is_authorizer_key)
+      (strict ? errors : warnings)
+          .push_back(fmt::format("{}{} is not a Kafka 4.4 config. {}", origin_prefix(entry), name, removed->advice));
     return;
   }
   const auto nearest = nearest_node_key(name);
-  auto text = fmt::format("{}unknown key {}", at(given), name);
+  auto text = fmt::format("{}unknown key {}", origin_prefix(entry), name);
   if (find_config_key(ConfigTable::broker_dynamic, name))
-    text = fmt::format("{}{} can only be set dynamically, with moldau cluster config --set", at(given), name);
+    text =
+        fmt::format("{}{} can only be set dynamically, with moldau cluster config --set", origin_prefix(entry), name);
   else if (!nearest.empty())
     text += fmt::format("; did you mean {}?", nearest);
-  (strict ? problems : notes).push_back(std::move(text));
+  (strict ? errors : warnings).push_back(std::move(text));
 }
 
 bool is_default(const ConfigKey& key, const ConfigValue& value) {
@@ -96,39 +98,39 @@ bool is_default(const ConfigKey& key, const ConfigValue& value) {
   return !key.default_value && text && text->empty();
 }
 
-void check_known(const std::string& name, const ConfigKey& key, const Given& given, std::vector<std::string>& notes,
-                 ConfigProblems& problems) {
-  const auto value = parse_config_value(key, given.text);
+void check_known(const std::string& name, const ConfigKey& key, const RawConfig& entry,
+                 std::vector<std::string>& warnings, ConfigErrors& errors) {
+  const auto value = parse_config_value(key, entry.text);
   if (!value) {
-    problems.push_back(at(given) + value.error().message);
+    errors.push_back(origin_prefix(entry) + value.error().message);
     return;
   }
   switch (key.standing) {
     case Standing::effective:
       return;
     case Standing::none:
-      if (!key.internal) notes.push_back(fmt::format("{}{} has no effect here", at(given), name));
+      if (!key.internal) warnings.push_back(fmt::format("{}{} has no effect here", origin_prefix(entry), name));
       return;
     case Standing::refused:
       if (is_default(key, *value)) return;
-      problems.push_back(
-          fmt::format("{}{}: only the default ({}) is supported; remove the key", at(given), name,
-                      key.default_value && !key.default_value->empty() ? *key.default_value : "not set"));
+      errors.push_back(fmt::format("{}{}: only the default ({}) is supported; remove the key", origin_prefix(entry),
+                                   name,
+                                   key.default_value && !key.default_value->empty() ? *key.default_value : "not set"));
   }
 }
 
 bool uses_anywhere(const NetworkConfig& network, bool (*uses)(SecurityProtocol)) {
-  const auto does = [uses](const ListenerEndpoint& each) { return uses(each.protocol); };
-  return uses(network.controller_protocol) || std::ranges::any_of(network.listeners, does) ||
-         std::ranges::any_of(network.controller_listeners, does);
+  const auto listener_uses = [uses](const ListenerEndpoint& entry) { return uses(entry.protocol); };
+  return uses(network.controller_protocol) || std::ranges::any_of(network.listeners, listener_uses) ||
+         std::ranges::any_of(network.controller_listeners, listener_uses);
 }
 
 // Such configs are usually left over from another environment or a template.
-void note_unused_security(const GivenMap& given, const ConfigMap& values, const NetworkConfig& network,
-                          std::vector<std::string>& notes) {
+void warn_about_unused_security(const RawConfigMap& props, const ConfigMap& values, const NetworkConfig& network,
+                                std::vector<std::string>& warnings) {
   const bool has_tls = uses_anywhere(network, uses_tls);
   const bool has_sasl = uses_anywhere(network, uses_sasl);
-  for (const auto& [name, each] : given) {
+  for (const auto& [name, entry] : props) {
     const auto* key = find_node_key(name);
     if (key == nullptr || key->standing != Standing::effective) continue;
     const bool is_for_sasl = key->name.starts_with("sasl.") || key->name.starts_with("delegation.token.") ||
@@ -136,71 +138,71 @@ void note_unused_security(const GivenMap& given, const ConfigMap& values, const 
     if (is_for_sasl ? has_sasl : has_tls || !key->name.starts_with("ssl.")) continue;
     const auto value = parse_config_value(*key, values.at(name));
     if (value && !is_default(*key, *value))
-      notes.push_back(
-          fmt::format("{}{} has no effect: no listener uses {}", at(each), name, is_for_sasl ? "SASL" : "TLS"));
+      warnings.push_back(fmt::format("{}{} has no effect: no listener uses {}", origin_prefix(entry), name,
+                                     is_for_sasl ? "SASL" : "TLS"));
   }
 }
 
 // As in Kafka, node.id and broker.id default to each other.
-void pair_ids(GivenMap& given, ConfigProblems& problems) {
-  const auto node = given.find("node.id");
-  const auto broker = given.find("broker.id");
-  if (node == given.end() && broker != given.end())
-    given["node.id"] = broker->second;
-  else if (broker == given.end() && node != given.end())
-    given["broker.id"] = {node->second.text, ""};
-  else if (node != given.end() && trimmed(node->second.text) != trimmed(broker->second.text))
-    problems.push_back(
+void reconcile_node_and_broker_ids(RawConfigMap& props, ConfigErrors& errors) {
+  const auto node = props.find("node.id");
+  const auto broker = props.find("broker.id");
+  if (node == props.end() && broker != props.end())
+    props["node.id"] = broker->second;
+  else if (broker == props.end() && node != props.end())
+    props["broker.id"] = {node->second.text, ""};
+  else if (node != props.end() && trimmed(node->second.text) != trimmed(broker->second.text))
+    errors.push_back(
         fmt::format("node.id is {} and broker.id is {}: set only node.id", node->second.text, broker->second.text));
 }
 
-void check_roles(const GivenMap& given, ConfigProblems& problems) {
+void check_roles(const RawConfigMap& props, ConfigErrors& errors) {
   for (const auto* key : {"process.roles", "node.id"})
-    if (!given.contains(key))
-      problems.push_back(
+    if (!props.contains(key))
+      errors.push_back(
           fmt::format("Missing configuration {}: for a standalone node, set {}", key,
                       std::string_view(key) == "node.id" ? "node.id=1" : "process.roles=broker,controller"));
 }
 
 }  // namespace
 
-result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input) {
+result<LoadedConfig, ConfigErrors> load_node_config(const ConfigInput& input) {
   LoadedConfig loaded;
-  ConfigProblems problems;
-  GivenMap given;
-  read_file(input, given, loaded.notes, problems);
-  read_overrides(input, given, problems);
-  pair_ids(given, problems);
-  check_roles(given, problems);
-  for (const auto& [name, each] : given) {
-    if (each.where.empty()) continue;
-    if (const auto checked = check_java_classes(name, each.text); !checked)
-      problems.push_back(at(each) + checked.error());
+  ConfigErrors errors;
+  RawConfigMap props;
+  read_file(input, props, loaded.warnings, errors);
+  read_overrides(input, props, errors);
+  reconcile_node_and_broker_ids(props, errors);
+  check_roles(props, errors);
+  for (const auto& [name, entry] : props) {
+    if (entry.origin.empty()) continue;
+    if (const auto checked = check_java_classes(name, entry.text); !checked)
+      errors.push_back(origin_prefix(entry) + checked.error());
     else if (const auto* key = find_node_key(name))
-      check_known(name, *key, each, loaded.notes, problems);
+      check_known(name, *key, entry, loaded.warnings, errors);
     else
-      check_unknown(name, each, has_authorizer(given), input.strict, loaded.notes, problems);
+      check_unknown(name, entry, has_authorizer(props), input.strict, loaded.warnings, errors);
   }
-  if (!problems.empty()) return fail(std::move(problems));
+  if (!errors.empty()) return fail(std::move(errors));
 
-  for (auto& [name, each] : given) loaded.given.emplace(name, std::move(each.text));
-  check_rules_between_keys(loaded.given, problems);
-  if (!find_given(loaded.given, "listeners")) {
-    loaded.given.emplace("listeners", "PLAINTEXT://127.0.0.1:9092");
-    loaded.notes.push_back("listeners is not set: listening only on 127.0.0.1:9092, not on all interfaces");
+  for (auto& [name, entry] : props) loaded.static_config.emplace(name, std::move(entry.text));
+  check_config_constraints(loaded.static_config, errors);
+  if (!find_raw_value(loaded.static_config, "listeners")) {
+    loaded.static_config.emplace("listeners", "PLAINTEXT://127.0.0.1:9092");
+    loaded.warnings.push_back("listeners is not set: listening only on 127.0.0.1:9092, not on all interfaces");
   }
-  read_listeners(loaded.given, input.host_name, loaded.node.network, problems);
-  if (!problems.empty()) return fail(std::move(problems));
-  note_unused_security(given, loaded.given, loaded.node.network, loaded.notes);
-  fill_node_config(loaded.given, loaded.node, problems);
-  if (!problems.empty()) return fail(std::move(problems));
+  read_listeners(loaded.static_config, input.host_name, loaded.node.network, errors);
+  if (!errors.empty()) return fail(std::move(errors));
+  warn_about_unused_security(props, loaded.static_config, loaded.node.network, loaded.warnings);
+  fill_node_config(loaded.static_config, loaded.node, errors);
+  if (!errors.empty()) return fail(std::move(errors));
   // With a config file, Kafka's default replication factor of 3 applies, which a standalone node cannot satisfy.
-  const bool may_be_alone = !loaded.node.is_in_cluster();
-  const auto warn = [&](const char* what, const char* key, int16_t factor) {
-    if (may_be_alone && factor > 1)
-      loaded.notes.push_back(fmt::format(
-          "{0} will not work until the cluster has {2} brokers, because {1} is {2}. For a single node, set {1}=1", what,
-          key, factor));
+  const bool is_standalone = !loaded.node.is_in_cluster();
+  const auto warn = [&](const char* feature, const char* key, int16_t factor) {
+    if (is_standalone && factor > 1)
+      loaded.warnings.push_back(fmt::format(
+          "{0} will not work until the cluster has {2} brokers, because {1} is {2}. For a single node, set {1}=1",
+          feature, key, factor));
   };
   warn("consumer groups", "offsets.topic.replication.factor", loaded.node.groups.offsets_topic_replication_factor);
   warn("transactions", "transaction.state.log.replication.factor",

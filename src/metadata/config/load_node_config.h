@@ -24,14 +24,14 @@ struct ConfigInput {
 
 struct LoadedConfig {
   NodeConfig node;
-  ConfigMap given;                 // all explicitly set keys, unparsed (STATIC_BROKER_CONFIG)
-  std::vector<std::string> notes;  // to be logged once at startup
+  ConfigMap static_config;            // all explicitly set keys, unparsed (STATIC_BROKER_CONFIG)
+  std::vector<std::string> warnings;  // to be logged once at startup
 };
 
 // One message per validation error.
-using ConfigProblems = std::vector<std::string>;
+using ConfigErrors = std::vector<std::string>;
 
-[[nodiscard]] result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input);
+[[nodiscard]] result<LoadedConfig, ConfigErrors> load_node_config(const ConfigInput& input);
 
 // The config used when there is no file: a combined broker and controller on 127.0.0.1:9092, data in ./moldau-data, and
 // internal topics with replication factor 1.

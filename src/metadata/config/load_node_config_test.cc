@@ -20,25 +20,25 @@ using ::testing::Not;
 
 constexpr std::string_view minimal = "process.roles=broker,controller\nnode.id=1\n";
 
-result<LoadedConfig, ConfigProblems> load(std::string_view more, std::vector<std::string> overrides = {},
-                                          bool strict = false) {
+result<LoadedConfig, ConfigErrors> load(std::string_view extra_lines, std::vector<std::string> overrides = {},
+                                        bool strict = false) {
   static std::string text;
-  text = std::string(minimal) + std::string(more);
+  text = std::string(minimal) + std::string(extra_lines);
   return load_node_config(
       {.file_name = "f.properties", .file_bytes = text, .overrides = std::move(overrides), .strict = strict});
 }
 
-std::string problems_of(const result<LoadedConfig, ConfigProblems>& loaded) {
+std::string errors_of(const result<LoadedConfig, ConfigErrors>& loaded) {
   return loaded ? "none" : fmt::format("{}", fmt::join(loaded.error(), "\n"));
 }
 
-std::string notes_of(const result<LoadedConfig, ConfigProblems>& loaded) {
-  return loaded ? fmt::format("{}", fmt::join(loaded->notes, "\n")) : problems_of(loaded);
+std::string warnings_of(const result<LoadedConfig, ConfigErrors>& loaded) {
+  return loaded ? fmt::format("{}", fmt::join(loaded->warnings, "\n")) : errors_of(loaded);
 }
 
 TEST(LoadNodeConfig, defaults_to_standalone_node_on_loopback) {
   const auto loaded = load_node_config({});
-  ASSERT_TRUE(loaded) << problems_of(loaded);
+  ASSERT_TRUE(loaded) << errors_of(loaded);
   const auto& node = loaded->node;
   EXPECT_EQ(node.node_id, NodeId(1));
   EXPECT_THAT(node.network.listeners, ElementsAre(ListenerEndpoint{"PLAINTEXT", "127.0.0.1", 9092}));
@@ -48,14 +48,14 @@ TEST(LoadNodeConfig, defaults_to_standalone_node_on_loopback) {
   EXPECT_EQ(node.logs.metadata_log_dir, "./moldau-data");
   EXPECT_EQ(node.groups.offsets_topic_replication_factor, 1);
   EXPECT_EQ(node.transactions.transaction_state_log_min_isr, 1);
-  EXPECT_EQ(node.own.http_port, 9644);
+  EXPECT_EQ(node.extensions.http_port, 9644);
   EXPECT_EQ(node.topic_defaults, TopicConfig{}) << "the struct defaults must match the schema";
-  EXPECT_THAT(loaded->notes, IsEmpty());
+  EXPECT_THAT(loaded->warnings, IsEmpty());
 }
 
 TEST(LoadNodeConfig, struct_defaults_match_schema) {
   const auto loaded = load("");
-  ASSERT_TRUE(loaded) << problems_of(loaded);
+  ASSERT_TRUE(loaded) << errors_of(loaded);
   const auto& node = loaded->node;
   const NetworkConfig network;
   EXPECT_EQ(node.network.socket_send_buffer_bytes, network.socket_send_buffer_bytes);
@@ -88,7 +88,7 @@ TEST(LoadNodeConfig, accepts_kafka_combined_mode_sample_config) {
       "PLAINTEXT,"
       "SASL_SSL:SASL_SSL\n"
       "num.network.threads=3\nlog.dirs=/tmp/kraft-combined-logs\nlog.retention.hours=168\n");
-  ASSERT_TRUE(loaded) << problems_of(loaded);
+  ASSERT_TRUE(loaded) << errors_of(loaded);
   EXPECT_THAT(loaded->node.network.listeners, ElementsAre(ListenerEndpoint{"PLAINTEXT", "localhost", 9092}));
   EXPECT_THAT(loaded->node.network.controller_listeners,
               ElementsAre(ListenerEndpoint{"CONTROLLER", "localhost", 9093}));
@@ -97,22 +97,22 @@ TEST(LoadNodeConfig, accepts_kafka_combined_mode_sample_config) {
 
 TEST(LoadNodeConfig, an_override_wins_over_the_file) {
   EXPECT_EQ(load("num.partitions=2\n", {"num.partitions=3", "num.partitions = 4"})->node.topics.num_partitions, 4);
-  EXPECT_THAT(problems_of(load("", {"num.partitions"})), HasSubstr("KEY=VALUE"));
+  EXPECT_THAT(errors_of(load("", {"num.partitions"})), HasSubstr("KEY=VALUE"));
 }
 
 // Kafka's default of 3 is for clusters: with one broker no group could ever commit.
 TEST(LoadNodeConfig, warns_about_unsatisfiable_internal_topic_replication_factor) {
-  EXPECT_THAT(notes_of(load("")), HasSubstr("set offsets.topic.replication.factor=1"));
-  EXPECT_THAT(notes_of(load("")), HasSubstr("set share.coordinator.state.topic.replication.factor=1"));
-  EXPECT_THAT(notes_of(load("offsets.topic.replication.factor=1\n")), Not(HasSubstr("offsets.topic")));
+  EXPECT_THAT(warnings_of(load("")), HasSubstr("set offsets.topic.replication.factor=1"));
+  EXPECT_THAT(warnings_of(load("")), HasSubstr("set share.coordinator.state.topic.replication.factor=1"));
+  EXPECT_THAT(warnings_of(load("offsets.topic.replication.factor=1\n")), Not(HasSubstr("offsets.topic")));
 }
 
 TEST(LoadNodeConfig, unknown_key_gets_suggestion_and_fails_in_strict_mode) {
-  EXPECT_THAT(notes_of(load("log.retention.hour=1\n")),
+  EXPECT_THAT(warnings_of(load("log.retention.hour=1\n")),
               HasSubstr("f.properties:3: unknown key log.retention.hour; did you mean log.retention.hours?"));
   EXPECT_FALSE(load("log.retention.hour=1\n", {}, true));
-  EXPECT_THAT(notes_of(load("zookeeper.connect=localhost:2181\n")), HasSubstr("KRaft"));
-  EXPECT_THAT(notes_of(load("leader.replication.throttled.rate=5\n")), HasSubstr("can only be set dynamically"));
+  EXPECT_THAT(warnings_of(load("zookeeper.connect=localhost:2181\n")), HasSubstr("KRaft"));
+  EXPECT_THAT(warnings_of(load("leader.replication.throttled.rate=5\n")), HasSubstr("can only be set dynamically"));
 }
 
 TEST(LoadNodeConfig, reports_all_invalid_values_with_line_numbers) {
@@ -125,8 +125,8 @@ TEST(LoadNodeConfig, reports_all_invalid_values_with_line_numbers) {
 
 TEST(LoadNodeConfig, socket_buffer_size_must_be_positive_or_os_default) {
   EXPECT_TRUE(load("socket.send.buffer.bytes=-1\nsocket.receive.buffer.bytes=-1\n"));
-  EXPECT_THAT(problems_of(load("socket.send.buffer.bytes=0\n")), HasSubstr("socket.send.buffer.bytes: 0"));
-  EXPECT_THAT(problems_of(load("socket.receive.buffer.bytes=-2\n")), HasSubstr("at least 1, or -1"));
+  EXPECT_THAT(errors_of(load("socket.send.buffer.bytes=0\n")), HasSubstr("socket.send.buffer.bytes: 0"));
+  EXPECT_THAT(errors_of(load("socket.receive.buffer.bytes=-2\n")), HasSubstr("at least 1, or -1"));
 }
 
 TEST(LoadNodeConfig, rejects_custom_java_class_with_any_prefix) {
@@ -136,14 +136,13 @@ TEST(LoadNodeConfig, rejects_custom_java_class_with_any_prefix) {
     if (std::ranges::none_of(endings, [&](std::string_view end) { return key.name.ends_with(end); })) continue;
     ++count;
     for (const std::string_view prefix : {"", "listener.name.outer.", "listener.name.outer.scram-sha-512."})
-      EXPECT_THAT(problems_of(load(fmt::format("{}{}=com.example.Own\n", prefix, key.name))),
+      EXPECT_THAT(errors_of(load(fmt::format("{}{}=com.example.Own\n", prefix, key.name))),
                   HasSubstr(fmt::format("f.properties:3: {}{}: com.example.Own is not supported", prefix, key.name)));
   }
   EXPECT_EQ(count, 25);
-  EXPECT_THAT(
-      problems_of(load("metric.reporters=org.apache.kafka.common.metrics.JmxReporter, io.confluent.Reporter\n")),
-      HasSubstr("io.confluent.Reporter is not supported"));
-  EXPECT_THAT(problems_of(load("replica.selector.class=com.example.LeaderSelector\n")),
+  EXPECT_THAT(errors_of(load("metric.reporters=org.apache.kafka.common.metrics.JmxReporter, io.confluent.Reporter\n")),
+              HasSubstr("io.confluent.Reporter is not supported"));
+  EXPECT_THAT(errors_of(load("replica.selector.class=com.example.LeaderSelector\n")),
               HasSubstr("cannot load Java classes"));
 }
 
@@ -152,7 +151,7 @@ TEST(LoadNodeConfig, built_in_java_classes_work) {
       "group.consumer.assignors=org.apache.kafka.coordinator.group.assignor.RangeAssignor,uniform\n"
       "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\nmetric.reporters=\n"
       "ssl.engine.factory.class=org.apache.kafka.common.security.ssl.DefaultSslEngineFactory\n");
-  ASSERT_TRUE(loaded) << problems_of(loaded);
+  ASSERT_TRUE(loaded) << errors_of(loaded);
   EXPECT_THAT(loaded->node.groups.consumer.assignors, ElementsAre("range", "uniform"));
   EXPECT_TRUE(loaded->node.replication.selects_by_rack);
   for (const ConfigKey& key : config_keys(ConfigTable::broker))
@@ -168,9 +167,9 @@ TEST(LoadNodeConfig, warns_about_unused_security_configs) {
         "delegation.token.secret.key=x\n", "connections.max.reauth.ms=1000\n", "super.users=User:admin\n",
         "allow.everyone.if.no.acl.found=false\n", "listener.name.plaintext.ssl.key.password=x\n"}) {
     const auto loaded = load(line);
-    ASSERT_TRUE(loaded) << problems_of(loaded);
+    ASSERT_TRUE(loaded) << errors_of(loaded);
     const std::string key(line.substr(0, line.find('=')));
-    EXPECT_THAT(loaded->notes, Contains(HasSubstr(key + " has no effect"))) << line;
+    EXPECT_THAT(loaded->warnings, Contains(HasSubstr(key + " has no effect"))) << line;
   }
 }
 
@@ -179,14 +178,14 @@ TEST(LoadNodeConfig, parses_tls_listeners) {
       "listeners=SSL://localhost:9092,INNER://localhost:9093,CONTROLLER://localhost:9094\n"
       "listener.security.protocol.map=SSL:SSL,INNER:PLAINTEXT,CONTROLLER:ssl\ncontroller.listener.names=CONTROLLER\n"
       "security.inter.broker.protocol=SSL\nssl.keystore.location=/k\n");
-  ASSERT_TRUE(loaded) << problems_of(loaded);
+  ASSERT_TRUE(loaded) << errors_of(loaded);
   const NetworkConfig& network = loaded->node.network;
   EXPECT_THAT(network.listeners, ElementsAre(ListenerEndpoint{"SSL", "localhost", 9092, SecurityProtocol::ssl},
                                              ListenerEndpoint{"INNER", "localhost", 9093}));
   EXPECT_EQ(network.inter_broker_listener_name, "SSL");
   EXPECT_EQ(network.controller_protocol, SecurityProtocol::ssl);
-  EXPECT_THAT(loaded->notes, Not(Contains(HasSubstr("has no effect"))));
-  EXPECT_THAT(problems_of(load("security.inter.broker.protocol=SSL\n")), HasSubstr("advertised listeners"));
+  EXPECT_THAT(loaded->warnings, Not(Contains(HasSubstr("has no effect"))));
+  EXPECT_THAT(errors_of(load("security.inter.broker.protocol=SSL\n")), HasSubstr("advertised listeners"));
 }
 
 TEST(LoadNodeConfig, parses_authorizer_super_users) {
@@ -194,36 +193,36 @@ TEST(LoadNodeConfig, parses_authorizer_super_users) {
   const auto loaded = load(standard +
                            "super.users= User:admin; ;User:CN=broker,O=moldau \n"
                            "allow.everyone.if.no.acl.found=True\n");
-  ASSERT_TRUE(loaded) << problems_of(loaded);
-  EXPECT_THAT(loaded->notes, Not(Contains(HasSubstr("super.users"))));
+  ASSERT_TRUE(loaded) << errors_of(loaded);
+  EXPECT_THAT(loaded->warnings, Not(Contains(HasSubstr("super.users"))));
   EXPECT_THAT(loaded->node.authorizer->super_users, ElementsAre("User:admin", "User:CN=broker,O=moldau"));
   EXPECT_TRUE(loaded->node.authorizer->allow_everyone_if_no_acl_found);
   EXPECT_FALSE(load("")->node.authorizer);
 
-  EXPECT_THAT(problems_of(load(standard + "super.users=admin\n")), HasSubstr("write User:admin"));
-  EXPECT_THAT(problems_of(load(standard + "super.users=User:a,User:b\n")), HasSubstr("semicolons"));
-  EXPECT_THAT(problems_of(load("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n")),
+  EXPECT_THAT(errors_of(load(standard + "super.users=admin\n")), HasSubstr("write User:admin"));
+  EXPECT_THAT(errors_of(load(standard + "super.users=User:a,User:b\n")), HasSubstr("semicolons"));
+  EXPECT_THAT(errors_of(load("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n")),
               HasSubstr("StandardAuthorizer"));
 }
 
 TEST(LoadNodeConfig, accepts_security_configs_with_default_values) {
   const auto loaded = load("ssl.client.auth=none\nauthorizer.class.name=\nsasl.enabled.mechanisms=GSSAPI\n");
-  EXPECT_TRUE(loaded) << problems_of(loaded);
+  EXPECT_TRUE(loaded) << errors_of(loaded);
 }
 
 TEST(LoadNodeConfig, rejects_unsupported_configs) {
-  EXPECT_THAT(problems_of(load("remote.log.storage.system.enable=true\n")),
+  EXPECT_THAT(errors_of(load("remote.log.storage.system.enable=true\n")),
               HasSubstr("remote.log.storage.system.enable"));
-  EXPECT_THAT(problems_of(load("config.providers=file\n")), HasSubstr("config.providers"));
+  EXPECT_THAT(errors_of(load("config.providers=file\n")), HasSubstr("config.providers"));
   EXPECT_TRUE(load("remote.log.storage.system.enable=false\n"));
 }
 
 TEST(LoadNodeConfig, controller_must_be_a_quorum_voter) {
   EXPECT_TRUE(load("", {"process.roles=controller, broker"}));
   EXPECT_TRUE(load("controller.quorum.voters=1@a:1,2@b:2\n"));
-  EXPECT_THAT(problems_of(load("controller.quorum.voters=2@b:2\n")), HasSubstr("must be among the voters"));
+  EXPECT_THAT(errors_of(load("controller.quorum.voters=2@b:2\n")), HasSubstr("must be among the voters"));
   EXPECT_TRUE(load("controller.quorum.voters=1@localhost:9093\n"));
-  EXPECT_THAT(problems_of(load_node_config({.file_name = "f", .file_bytes = "num.partitions=1\n"})),
+  EXPECT_THAT(errors_of(load_node_config({.file_name = "f", .file_bytes = "num.partitions=1\n"})),
               HasSubstr("Missing configuration node.id"));
 }
 
@@ -231,82 +230,81 @@ TEST(LoadNodeConfig, supports_broker_only_and_controller_only_roles) {
   constexpr std::string_view as_broker =
       "controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=c1:9093,c2:9093\n";
   const auto broker = load(as_broker, {"process.roles=broker"});
-  ASSERT_TRUE(broker) << problems_of(broker);
+  ASSERT_TRUE(broker) << errors_of(broker);
   EXPECT_TRUE(broker->node.is_broker);
   EXPECT_FALSE(broker->node.is_controller);
-  EXPECT_THAT(problems_of(load("controller.listener.names=CONTROLLER\n", {"process.roles=broker"})),
+  EXPECT_THAT(errors_of(load("controller.listener.names=CONTROLLER\n", {"process.roles=broker"})),
               HasSubstr("controller.quorum.bootstrap.servers=HOST:PORT"));
-  EXPECT_THAT(problems_of(load("", {"process.roles=broker"})), HasSubstr("controller.listener.names"));
+  EXPECT_THAT(errors_of(load("", {"process.roles=broker"})), HasSubstr("controller.listener.names"));
 
   constexpr std::string_view as_controller = "listeners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n";
   const auto controller = load(as_controller, {"process.roles=controller"});
-  ASSERT_TRUE(controller) << problems_of(controller);
+  ASSERT_TRUE(controller) << errors_of(controller);
   EXPECT_FALSE(controller->node.is_broker);
-  EXPECT_THAT(problems_of(load("listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n",
-                               {"process.roles=controller"})),
+  EXPECT_THAT(errors_of(load("listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n",
+                             {"process.roles=controller"})),
               HasSubstr("PLAINTEXT is a broker listener"));
 }
 
 TEST(LoadNodeConfig, node_id_and_broker_id_must_match) {
-  EXPECT_EQ(load("broker.id=1\n")->given.at("broker.id"), "1");
-  EXPECT_EQ(load("")->given.at("broker.id"), "1");
-  EXPECT_THAT(problems_of(load("broker.id=2\n")), HasSubstr("broker.id is 2"));
+  EXPECT_EQ(load("broker.id=1\n")->static_config.at("broker.id"), "1");
+  EXPECT_EQ(load("")->static_config.at("broker.id"), "1");
+  EXPECT_THAT(errors_of(load("broker.id=2\n")), HasSubstr("broker.id is 2"));
 }
 
 TEST(LoadNodeConfig, validates_listeners_like_kafka) {
-  const auto problem = [](std::string_view lines) { return problems_of(load(lines)); };
-  EXPECT_THAT(problem("listeners=PLAINTEXT://:9092,PLAINTEXT://:9093\n"), HasSubstr("duplicate listener name"));
-  EXPECT_THAT(problem("listeners=A://:1,B://:1\nlistener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\n"),
+  const auto errors_for = [](std::string_view lines) { return errors_of(load(lines)); };
+  EXPECT_THAT(errors_for("listeners=PLAINTEXT://:9092,PLAINTEXT://:9093\n"), HasSubstr("duplicate listener name"));
+  EXPECT_THAT(errors_for("listeners=A://:1,B://:1\nlistener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\n"),
               HasSubstr("share port 1"));
-  EXPECT_THAT(problem("listeners=A://:1\n"), HasSubstr("add A:PLAINTEXT"));
-  EXPECT_THAT(problem("listeners=localhost:9092\n"), HasSubstr("NAME://HOST:PORT"));
-  EXPECT_THAT(problem("listeners=PLAINTEXT://x:70000\n"), HasSubstr("65535"));
-  EXPECT_THAT(problem("listeners=PLAINTEXT://0.0.0.0:9092\n"), HasSubstr("0.0.0.0"));
-  EXPECT_THAT(problem("listeners=PLAINTEXT://:9092\nadvertised.listeners=OTHER://h:1\n"), HasSubstr("OTHER"));
-  EXPECT_THAT(problem("controller.listener.names=CONTROLLER\n"), HasSubstr("CONTROLLER is not in listeners"));
-  EXPECT_THAT(problem("listeners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n"),
+  EXPECT_THAT(errors_for("listeners=A://:1\n"), HasSubstr("add A:PLAINTEXT"));
+  EXPECT_THAT(errors_for("listeners=localhost:9092\n"), HasSubstr("NAME://HOST:PORT"));
+  EXPECT_THAT(errors_for("listeners=PLAINTEXT://x:70000\n"), HasSubstr("65535"));
+  EXPECT_THAT(errors_for("listeners=PLAINTEXT://0.0.0.0:9092\n"), HasSubstr("0.0.0.0"));
+  EXPECT_THAT(errors_for("listeners=PLAINTEXT://:9092\nadvertised.listeners=OTHER://h:1\n"), HasSubstr("OTHER"));
+  EXPECT_THAT(errors_for("controller.listener.names=CONTROLLER\n"), HasSubstr("CONTROLLER is not in listeners"));
+  EXPECT_THAT(errors_for("listeners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n"),
               HasSubstr("at least one broker listener"));
-  EXPECT_THAT(problem("listeners=IN://:1\nlistener.security.protocol.map=IN:PLAINTEXT\n"),
+  EXPECT_THAT(errors_for("listeners=IN://:1\nlistener.security.protocol.map=IN:PLAINTEXT\n"),
               HasSubstr("inter.broker.listener.name"));
   const auto both = load(
       "listeners=A://127.0.0.1:1,B://[::1]:1\nlistener.security.protocol.map=a:plaintext,B:PLAINTEXT\n"
       "inter.broker.listener.name=a\n");
-  EXPECT_TRUE(both) << problems_of(both);
+  EXPECT_TRUE(both) << errors_of(both);
   EXPECT_EQ(load("listeners=PLAINTEXT://:9092\n")->node.network.advertised_listeners[0].host, "localhost");
 }
 
 TEST(LoadNodeConfig, map_configs_allow_trailing_comma) {
   const auto loaded =
       load("listener.security.protocol.map=PLAINTEXT:PLAINTEXT, \nmax.connections.per.ip.overrides=10.0.0.1:5,\n");
-  EXPECT_TRUE(loaded) << problems_of(loaded);
-  EXPECT_THAT(problems_of(load("listener.security.protocol.map=,PLAINTEXT:PLAINTEXT\n")),
-              HasSubstr("LISTENER:PROTOCOL"));
+  EXPECT_TRUE(loaded) << errors_of(loaded);
+  EXPECT_THAT(errors_of(load("listener.security.protocol.map=,PLAINTEXT:PLAINTEXT\n")), HasSubstr("LISTENER:PROTOCOL"));
 }
 
 TEST(LoadNodeConfig, rejects_duplicate_log_directory) {
-  EXPECT_THAT(problems_of(load("log.dirs=/a,/b, /a\n")), HasSubstr("log.dirs lists /a twice: remove the duplicate"));
-  EXPECT_THAT(problems_of(load("log.dir=/a,/a\n")), HasSubstr("log.dir lists /a twice"));
+  EXPECT_THAT(errors_of(load("log.dirs=/a,/b, /a\n")), HasSubstr("log.dirs lists /a twice: remove the duplicate"));
+  EXPECT_THAT(errors_of(load("log.dir=/a,/a\n")), HasSubstr("log.dir lists /a twice"));
   EXPECT_EQ(load("log.dirs=/a,/b\n")->node.logs.log_dirs.size(), 2u);
 }
 
 TEST(LoadNodeConfig, cordoned_directories_must_be_log_directories) {
-  EXPECT_THAT(problems_of(load("log.dirs=/a,/b\ncordoned.log.dirs=/b,/c,/d\n")), HasSubstr("Missing entries : /c, /d"));
-  EXPECT_THAT(problems_of(load("log.dirs=/a,/b\ncordoned.log.dirs=*,/a\n")),
-              HasSubstr("must not contain other values"));
+  EXPECT_THAT(errors_of(load("log.dirs=/a,/b\ncordoned.log.dirs=/b,/c,/d\n")), HasSubstr("Missing entries : /c, /d"));
+  EXPECT_THAT(errors_of(load("log.dirs=/a,/b\ncordoned.log.dirs=*,/a\n")), HasSubstr("must not contain other values"));
   EXPECT_TRUE(load("log.dirs=/a,/b\ncordoned.log.dirs=*\n"));
   EXPECT_TRUE(load("log.dir=/a\ncordoned.log.dirs=/a\n"));
 }
 
 TEST(LoadNodeConfig, enforces_cross_key_constraints) {
-  const auto problem = [](std::string_view lines) { return problems_of(load(lines)); };
-  EXPECT_THAT(problem("replica.fetch.wait.max.ms=40000\n"), HasSubstr("replica.socket.timeout.ms"));
-  EXPECT_THAT(problem("group.consumer.session.timeout.ms=70000\n"), HasSubstr("group.consumer.max.session.timeout.ms"));
-  EXPECT_THAT(problem("log.retention.ms=0\n"), HasSubstr("log.retention.ms"));
-  EXPECT_THAT(problem("log.cleaner.threads=200\n"), HasSubstr("log.cleaner.dedupe.buffer.size"));
-  EXPECT_THAT(problem("queued.max.request.bytes=1\n"), HasSubstr("socket.request.max.bytes"));
-  EXPECT_THAT(problem("max.connections.per.ip=0\n"), HasSubstr("max.connections.per.ip.overrides"));
-  EXPECT_THAT(problem("broker.heartbeat.interval.ms=5000\n"), HasSubstr("broker.session.timeout.ms"));
-  EXPECT_THAT(problem("max.connections.per.ip=0\nmax.connections.per.ip.overrides=127.0.0.1:5\n"), "none");
+  const auto errors_for = [](std::string_view lines) { return errors_of(load(lines)); };
+  EXPECT_THAT(errors_for("replica.fetch.wait.max.ms=40000\n"), HasSubstr("replica.socket.timeout.ms"));
+  EXPECT_THAT(errors_for("group.consumer.session.timeout.ms=70000\n"),
+              HasSubstr("group.consumer.max.session.timeout.ms"));
+  EXPECT_THAT(errors_for("log.retention.ms=0\n"), HasSubstr("log.retention.ms"));
+  EXPECT_THAT(errors_for("log.cleaner.threads=200\n"), HasSubstr("log.cleaner.dedupe.buffer.size"));
+  EXPECT_THAT(errors_for("queued.max.request.bytes=1\n"), HasSubstr("socket.request.max.bytes"));
+  EXPECT_THAT(errors_for("max.connections.per.ip=0\n"), HasSubstr("max.connections.per.ip.overrides"));
+  EXPECT_THAT(errors_for("broker.heartbeat.interval.ms=5000\n"), HasSubstr("broker.session.timeout.ms"));
+  EXPECT_THAT(errors_for("max.connections.per.ip=0\nmax.connections.per.ip.overrides=127.0.0.1:5\n"), "none");
 }
 
 TEST(LoadNodeConfig, the_finer_unit_wins) {
@@ -318,15 +316,15 @@ TEST(LoadNodeConfig, the_finer_unit_wins) {
 }
 
 TEST(LoadNodeConfig, parses_moldau_specific_keys) {
-  EXPECT_EQ(load("moldau.http.listener=\n")->node.own.http_port, std::nullopt);
-  EXPECT_EQ(load("moldau.http.listener=[::1]:80\n")->node.own.http_host, "::1");
+  EXPECT_EQ(load("moldau.http.listener=\n")->node.extensions.http_port, std::nullopt);
+  EXPECT_EQ(load("moldau.http.listener=[::1]:80\n")->node.extensions.http_host, "::1");
   EXPECT_FALSE(load("moldau.http.listener=80\n"));
-  EXPECT_EQ(load("moldau.shards=3\n")->node.own.shards, 3);
+  EXPECT_EQ(load("moldau.shards=3\n")->node.extensions.shards, 3);
   EXPECT_FALSE(load("moldau.shards=0\n"));
 }
 
 TEST(LoadNodeConfig, error_messages_omit_secrets) {
-  EXPECT_THAT(problems_of(load("ssl.key.password=hunter2\n")), Not(HasSubstr("hunter2")));
+  EXPECT_THAT(errors_of(load("ssl.key.password=hunter2\n")), Not(HasSubstr("hunter2")));
 }
 
 TEST(TopicConfig, valid_overrides_replace_broker_defaults_and_invalid_ones_are_ignored) {
@@ -347,15 +345,15 @@ TEST(TopicConfig, valid_overrides_replace_broker_defaults_and_invalid_ones_are_i
 }
 
 TEST(EffectiveBrokerConfig, dynamic_value_hides_lower_precedence_synonyms) {
-  const ConfigMap fixed = {{"log.retention.hours", "100"}, {"message.max.bytes", "1"}};
-  const auto config = effective_broker_config(fixed, {{"log.retention.ms", "5"}, {"message.max.bytes", "2"}},
+  const ConfigMap static_config = {{"log.retention.hours", "100"}, {"message.max.bytes", "1"}};
+  const auto config = effective_broker_config(static_config, {{"log.retention.ms", "5"}, {"message.max.bytes", "2"}},
                                               {{"message.max.bytes", "3"}, {"num.io.threads", "nonsense"}});
   EXPECT_EQ(config, (ConfigMap{{"log.retention.ms", "5"}, {"message.max.bytes", "3"}}));
 }
 
 TEST(EffectiveBrokerConfig, listener_override_does_not_affect_other_listeners) {
-  const ConfigMap own = {{"listener.name.outer.ssl.keystore.location", "/outer"}};
-  EXPECT_EQ(effective_broker_config({{"ssl.keystore.location", "/all"}}, {}, own),
+  const ConfigMap per_broker = {{"listener.name.outer.ssl.keystore.location", "/outer"}};
+  EXPECT_EQ(effective_broker_config({{"ssl.keystore.location", "/all"}}, {}, per_broker),
             (ConfigMap{{"listener.name.outer.ssl.keystore.location", "/outer"}, {"ssl.keystore.location", "/all"}}));
 }
 

@@ -16,7 +16,7 @@ class NearestName {
 
  private:
   std::string_view mistyped_;
-  std::size_t least_ = 0;  // a candidate must be closer than this
+  std::size_t best_distance_ = 0;  // a candidate must be closer than this
   std::string_view nearest_;
 };
 

@@ -149,7 +149,7 @@ struct TransactionsConfig {
 };
 
 // Moldau-specific configs (moldau.*).
-struct OwnConfig {
+struct MoldauConfig {
   std::string http_host = "127.0.0.1";
   std::optional<uint16_t> http_port = 9644;  // nullopt: disabled
   std::optional<int32_t> shards;             // nullopt: one per core, memory permitting
@@ -169,7 +169,7 @@ struct NodeConfig {
     return !is_controller || quorum.voters.size() > 1 || !quorum.other_bootstrap_servers.empty();
   }
   // Whether other nodes may join it later.
-  [[nodiscard]] bool may_have_company() const { return is_in_cluster() || !network.controller_listeners.empty(); }
+  [[nodiscard]] bool may_have_peers() const { return is_in_cluster() || !network.controller_listeners.empty(); }
   std::optional<std::string> rack;  // broker.rack
   NetworkConfig network;
   LogDirsConfig logs;
@@ -180,7 +180,7 @@ struct NodeConfig {
   QuorumConfig quorum;
   GroupsConfig groups;
   TransactionsConfig transactions;
-  OwnConfig own;
+  MoldauConfig extensions;
   std::optional<AuthorizerConfig> authorizer;  // null: authorization is disabled
 };
 

@@ -27,8 +27,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       if (!key) continue;
       const auto value = parse_config_value(*key, property.value);
       if (!value) continue;
-      const auto again = parse_config_value(*key, config_value_text(*value));
-      MOLDAU_ASSERT(again && (*again == *value || config_value_text(*again) == config_value_text(*value)));
+      const auto reparsed = parse_config_value(*key, format_config_value(*value));
+      MOLDAU_ASSERT(reparsed && (*reparsed == *value || format_config_value(*reparsed) == format_config_value(*value)));
     }
   }
   return 0;

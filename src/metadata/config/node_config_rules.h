@@ -10,17 +10,17 @@
 namespace moldau::metadata {
 
 // Appends a message for each violated constraint. Each value must already be individually valid.
-void check_rules_between_keys(const ConfigMap& given, std::vector<std::string>& problems);
+void check_config_constraints(const ConfigMap& props, std::vector<std::string>& errors);
 
 // Checks only the constraints that involve dynamic configs.
-void check_rules_between_dynamic_keys(const ConfigMap& given, std::vector<std::string>& problems);
+void check_dynamic_config_constraints(const ConfigMap& props, std::vector<std::string>& errors);
 
 // Checks only the single-value constraints of dynamic configs, which are independent of all other configs.
-void check_ranges_of_dynamic_keys(const ConfigMap& given, std::vector<std::string>& problems);
+void check_dynamic_config_ranges(const ConfigMap& props, std::vector<std::string>& errors);
 
 // The directories in log.dirs, or in log.dir if log.dirs is unset.
-[[nodiscard]] std::vector<std::string> named_log_dirs(const ConfigMap& given);
+[[nodiscard]] std::vector<std::string> configured_log_dirs(const ConfigMap& props);
 // The directories in cordoned.log.dirs, not normalized; `*` expands to all log directories.
-[[nodiscard]] std::vector<std::string> cordoned_log_dirs(const ConfigMap& given);
+[[nodiscard]] std::vector<std::string> cordoned_log_dirs(const ConfigMap& props);
 
 }  // namespace moldau::metadata

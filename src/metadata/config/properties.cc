@@ -22,9 +22,9 @@ class LogicalLines {
       skip_blanks();
       if (at_end()) return !line.empty();
       if (line.empty()) {
-        number = number_;
-        if (bytes_[at_] == '#' || bytes_[at_] == '!') {
-          while (!at_end() && !is_line_end(bytes_[at_])) ++at_;
+        number = line_number_;
+        if (bytes_[position_] == '#' || bytes_[position_] == '!') {
+          while (!at_end() && !is_line_end(bytes_[position_])) ++position_;
           skip_line_end();
           continue;
         }
@@ -36,26 +36,26 @@ class LogicalLines {
   }
 
  private:
-  [[nodiscard]] bool at_end() const { return at_ == bytes_.size(); }
+  [[nodiscard]] bool at_end() const { return position_ == bytes_.size(); }
 
   void skip_blanks() {
-    while (!at_end() && is_blank(bytes_[at_])) ++at_;
+    while (!at_end() && is_blank(bytes_[position_])) ++position_;
   }
 
   void skip_line_end() {
     if (at_end()) return;
-    const char first = bytes_[at_++];
-    if (first == '\r' && !at_end() && bytes_[at_] == '\n') ++at_;
-    ++number_;
+    const char first = bytes_[position_++];
+    if (first == '\r' && !at_end() && bytes_[position_] == '\n') ++position_;
+    ++line_number_;
   }
 
   // Returns true if the line ends with an odd number of backslashes: the last one is dropped, and the next line is a
   // continuation.
   bool append_natural_line(std::string& line) {
     bool escaped = false;
-    for (; !at_end() && !is_line_end(bytes_[at_]); ++at_) {
-      escaped = bytes_[at_] == '\\' && !escaped;
-      line.push_back(bytes_[at_]);
+    for (; !at_end() && !is_line_end(bytes_[position_]); ++position_) {
+      escaped = bytes_[position_] == '\\' && !escaped;
+      line.push_back(bytes_[position_]);
     }
     skip_line_end();
     if (escaped) line.pop_back();
@@ -63,8 +63,8 @@ class LogicalLines {
   }
 
   std::string_view bytes_;
-  std::size_t at_ = 0;
-  int number_ = 1;
+  std::size_t position_ = 0;
+  int line_number_ = 1;
 };
 
 std::optional<uint32_t> hex_digit(char c) {
@@ -129,7 +129,7 @@ class Utf16Joiner {
 };
 
 // Unescapes a key or value; returns nullopt for a malformed \u escape.
-std::optional<std::string> unescaped(std::string_view raw) {
+std::optional<std::string> unescape(std::string_view raw) {
   Utf16Joiner text;
   for (std::size_t i = 0; i < raw.size(); ++i) {
     if (raw[i] != '\\' || i + 1 == raw.size()) {
@@ -199,8 +199,8 @@ result<std::vector<Property>, PropertiesError> parse_properties(std::string_view
   int number = 0;
   while (lines.next(line, number)) {
     const auto [key_end, value_begin] = split(line);
-    auto key = unescaped(std::string_view(line).substr(0, key_end));
-    auto value = unescaped(std::string_view(line).substr(value_begin));
+    auto key = unescape(std::string_view(line).substr(0, key_end));
+    auto value = unescape(std::string_view(line).substr(value_begin));
     if (!key || !value) return fail(PropertiesError{number, "\\u must be followed by four hexadecimal digits"});
     properties.push_back({std::move(*key), std::move(*value), number});
   }

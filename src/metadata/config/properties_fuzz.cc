@@ -49,23 +49,23 @@ bool is_ascii(std::string_view text) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace moldau::metadata;
-  const auto read = parse_properties({reinterpret_cast<const char*>(data), size});
-  if (!read) {
-    MOLDAU_ASSERT(read.error().line > 0);
+  const auto parsed = parse_properties({reinterpret_cast<const char*>(data), size});
+  if (!parsed) {
+    MOLDAU_ASSERT(parsed.error().line > 0);
     return 0;
   }
-  std::string again;
+  std::string serialized;
   int line = 0;
-  for (const auto& property : *read) {
+  for (const auto& property : *parsed) {
     MOLDAU_ASSERT(property.line > line);
     line = property.line;
     MOLDAU_ASSERT(property.key.size() + property.value.size() <= 2 * size);
     if (!is_ascii(property.key) || !is_ascii(property.value)) return 0;  // input is ISO 8859-1, but output is UTF-8
-    again += escaped(property.key) + "=" + escaped(property.value) + "\n";
+    serialized += escaped(property.key) + "=" + escaped(property.value) + "\n";
   }
-  const auto twice = parse_properties(again);
-  MOLDAU_ASSERT(twice && twice->size() == read->size());
-  for (size_t i = 0; i < read->size(); ++i)
-    MOLDAU_ASSERT((*twice)[i].key == (*read)[i].key && (*twice)[i].value == (*read)[i].value);
+  const auto reparsed = parse_properties(serialized);
+  MOLDAU_ASSERT(reparsed && reparsed->size() == parsed->size());
+  for (size_t i = 0; i < parsed->size(); ++i)
+    MOLDAU_ASSERT((*reparsed)[i].key == (*parsed)[i].key && (*reparsed)[i].value == (*parsed)[i].value);
   return 0;
 }

@@ -11,7 +11,7 @@
 namespace moldau::metadata {
 namespace {
 
-std::string of_hex(std::string_view hex) { return std::string(as_text(from_hex(hex))); }
+std::string decode_hex(std::string_view hex) { return std::string(as_text(from_hex(hex))); }
 
 TEST(Properties, parse_like_java) {
   std::ifstream file(MOLDAU_SOURCE_DIR "/src/metadata/config/testdata/properties.txt");
@@ -19,37 +19,37 @@ TEST(Properties, parse_like_java) {
   int cases = 0;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with('#')) continue;
-    std::istringstream words(line);
+    std::istringstream tokens(line);
     std::string hex;
     if (line.starts_with(' '))
       hex.clear();
     else
-      words >> hex;
-    bool refused = false;
+      tokens >> hex;
+    bool expect_error = false;
     std::map<std::string, std::string> expected;
-    for (std::string word; words >> word;) {
-      if (word == "ERR") {
-        refused = true;
+    for (std::string token; tokens >> token;) {
+      if (token == "ERR") {
+        expect_error = true;
         continue;
       }
-      const auto equals = word.find('=');
-      expected[of_hex(word.substr(0, equals))] = of_hex(word.substr(equals + 1));
+      const auto equals = token.find('=');
+      expected[decode_hex(token.substr(0, equals))] = decode_hex(token.substr(equals + 1));
     }
-    const auto read = parse_properties(of_hex(hex));
-    ASSERT_EQ(read.has_value(), !refused) << hex;
+    const auto parsed = parse_properties(decode_hex(hex));
+    ASSERT_EQ(parsed.has_value(), !expect_error) << hex;
     ++cases;
-    if (refused) continue;
-    std::map<std::string, std::string> got;
-    for (const auto& property : *read) got[property.key] = property.value;
-    EXPECT_EQ(got, expected) << hex;
+    if (expect_error) continue;
+    std::map<std::string, std::string> actual;
+    for (const auto& property : *parsed) actual[property.key] = property.value;
+    EXPECT_EQ(actual, expected) << hex;
   }
   EXPECT_GT(cases, 400);
 }
 
 TEST(Properties, record_starting_line_numbers) {
-  const auto read = parse_properties("# comment\r\n\r\na=1\\\n  2\nb=3\n");
-  ASSERT_TRUE(read);
-  EXPECT_EQ(*read, (std::vector<Property>{{"a", "12", 3}, {"b", "3", 5}}));
+  const auto parsed = parse_properties("# comment\r\n\r\na=1\\\n  2\nb=3\n");
+  ASSERT_TRUE(parsed);
+  EXPECT_EQ(*parsed, (std::vector<Property>{{"a", "12", 3}, {"b", "3", 5}}));
   EXPECT_EQ(parse_properties("a=1\nb=\\u12").error().line, 2);
 }
 

@@ -6,7 +6,7 @@
 namespace moldau::metadata {
 
 std::vector<std::string> retired_settings_errors(const MetadataImage& image) {
-  constexpr size_t max_named_topics = 20;
+  constexpr size_t max_reported_topics = 20;
   std::vector<std::string> lines;
   size_t topics = 0;
   for (const auto& [resource, settings] : image.configs) {
@@ -14,15 +14,15 @@ std::vector<std::string> retired_settings_errors(const MetadataImage& image) {
     std::vector<std::string_view> keys;
     for (const std::string_view key : retired_topic_keys)
       if (settings->contains(key)) keys.push_back(key);
-    if (keys.empty() || ++topics > max_named_topics) continue;
+    if (keys.empty() || ++topics > max_reported_topics) continue;
     lines.push_back(
         fmt::format("topic {} no longer delays records: consumers see all of them, including those that were not yet "
                     "due. Remove {} from it. {}",
                     resource.name, fmt::join(keys, " and "), retired_keys_advice));
   }
-  if (topics > max_named_topics)
-    lines.push_back(
-        fmt::format("{} more topics have moldau.delivery.* settings, which have no effect", topics - max_named_topics));
+  if (topics > max_reported_topics)
+    lines.push_back(fmt::format("{} more topics have moldau.delivery.* settings, which have no effect",
+                                topics - max_reported_topics));
   return lines;
 }
 

@@ -22,28 +22,28 @@ ApiError check_ordinary_topic(const ConfigMap& overrides) {
 
 // Broker defaults are ignored, because the implied configs override them.
 ApiError check_schedule_settings(const ConfigMap& overrides) {
-  const TopicConfig own = topic_config({}, overrides);
-  if (own.cleanup_compact)
+  const TopicConfig config = topic_config({}, overrides);
+  if (config.cleanup_compact)
     return invalid_config(
         "A schedule topic cannot be compacted. Set cleanup.policy=delete; its target may be compacted.");
-  if (overrides.contains("message.timestamp.type") && own.message_timestamp_type != TimestampType::log_append_time)
+  if (overrides.contains("message.timestamp.type") && config.message_timestamp_type != TimestampType::log_append_time)
     return invalid_config(
         "A schedule topic measures delays from the log append time. Set message.timestamp.type=LogAppendTime.");
-  if (own.schedule.priorities > 1 && own.schedule.group.empty())
+  if (config.schedule.priorities > 1 && config.schedule.group.empty())
     return invalid_config(
         "Priorities require a group to pace delivery. Set moldau.schedule.group to the group that consumes the "
         "target.");
-  if (own.schedule.group.size() > schedule_group_max_bytes)
+  if (config.schedule.group.size() > schedule_group_max_bytes)
     return invalid_config(fmt::format("{} can have at most {} bytes.", schedule_group_key, schedule_group_max_bytes));
   return {};
 }
 
-ApiError check_present_replicas(const MetadataImage& image, std::string_view name) {
+ApiError check_current_replicas(const MetadataImage& image, std::string_view name) {
   const Topic* topic = image.find_topic(name);
   if (topic == nullptr) return {};
   for (const Partition& partition : topic->partitions)
-    if (const auto obstacle = obstacle_to_schedule(image, partition.replicas))
-      return invalid_config(fmt::format("{} Reassign partition {} first.", *obstacle, partition.index));
+    if (const auto reason = schedule_placement_error(image, partition.replicas))
+      return invalid_config(fmt::format("{} Reassign partition {} first.", *reason, partition.index));
   return {};
 }
 
@@ -58,11 +58,11 @@ void add_implied_settings(ConfigMap& overrides) {
 
 }  // namespace
 
-bool serves_schedules(const Broker& broker) { return broker.features.contains(std::string(schedules_feature)); }
+bool supports_schedules(const Broker& broker) { return broker.features.contains(std::string(schedules_feature)); }
 
-std::optional<std::string> obstacle_to_schedule(const MetadataImage& image, const std::vector<int32_t>& brokers) {
+std::optional<std::string> schedule_placement_error(const MetadataImage& image, const std::vector<int32_t>& brokers) {
   for (const int32_t id : brokers)
-    if (const Broker* broker = image.find_broker(id); broker != nullptr && !serves_schedules(*broker))
+    if (const Broker* broker = image.find_broker(id); broker != nullptr && !supports_schedules(*broker))
       return fmt::format(
           "A schedule topic cannot have a replica on broker {}, which runs Apache Kafka or an earlier Moldau.", id);
   return std::nullopt;
@@ -71,7 +71,7 @@ std::optional<std::string> obstacle_to_schedule(const MetadataImage& image, cons
 bool is_schedule_topic(const ConfigMap& overrides) { return topic_config({}, overrides).is_schedule(); }
 
 std::string_view schedule_target(const ConfigMap& overrides) {
-  const std::string* text = find_given(overrides, schedule_target_key);
+  const std::string* text = find_raw_value(overrides, schedule_target_key);
   return text == nullptr ? std::string_view() : trimmed(*text);
 }
 
@@ -85,7 +85,7 @@ ConfigMap settings_kept_if_omitted(const ConfigMap& overrides) {
 ScheduleRules::ScheduleRules(const MetadataImage& image, const TopicConfig& defaults)
     : image_(image), defaults_(defaults) {}
 
-ApiError ScheduleRules::complete(const std::string& topic, size_t partitions, ConfigMap& overrides) const {
+ApiError ScheduleRules::validate_and_complete(const std::string& topic, size_t partitions, ConfigMap& overrides) const {
   const TopicConfig before = topic_config(defaults_, overrides_of(topic));
   const TopicConfig after = topic_config(defaults_, overrides);
   const bool was_schedule = is_schedule_topic(overrides_of(topic));
@@ -103,7 +103,7 @@ ApiError ScheduleRules::complete(const std::string& topic, size_t partitions, Co
   if (has_new_target || !before.durable_acks)
     if (auto error = check_durability(after); !error.is_none()) return error;
   if (!was_schedule)
-    if (auto error = check_present_replicas(image_, topic); !error.is_none()) return error;
+    if (auto error = check_current_replicas(image_, topic); !error.is_none()) return error;
   add_implied_settings(overrides);
   return {};
 }

@@ -20,11 +20,11 @@ inline constexpr std::string_view schedule_group_key = "moldau.schedule.group";
 // feature whose range includes 0, and keep it in the registration.
 inline constexpr std::string_view schedules_feature = "moldau.schedules";
 
-[[nodiscard]] bool serves_schedules(const Broker& broker);
+[[nodiscard]] bool supports_schedules(const Broker& broker);
 
 // Returns an error if any of these brokers cannot host a schedule topic replica; otherwise null.
-[[nodiscard]] std::optional<std::string> obstacle_to_schedule(const MetadataImage& image,
-                                                              const std::vector<int32_t>& brokers);
+[[nodiscard]] std::optional<std::string> schedule_placement_error(const MetadataImage& image,
+                                                                  const std::vector<int32_t>& brokers);
 
 // Based only on the topic's overrides. A paused schedule topic also counts; its target is empty.
 [[nodiscard]] bool is_schedule_topic(const ConfigMap& overrides);
@@ -42,11 +42,11 @@ class ScheduleRules {
 
   // Validates the complete overrides of a new or existing topic, and adds the implied configs. The overrides must have
   // passed check_topic_configs(). Fails with INVALID_CONFIG.
-  [[nodiscard]] ApiError complete(const std::string& topic, size_t partitions, ConfigMap& overrides) const;
+  [[nodiscard]] ApiError validate_and_complete(const std::string& topic, size_t partitions, ConfigMap& overrides) const;
   void accept(const std::string& topic, size_t partitions, const ConfigMap& overrides);
 
  private:
-  struct Accepted {
+  struct AcceptedTopic {
     size_t partitions = 0;
     ConfigMap overrides;
   };
@@ -59,7 +59,7 @@ class ScheduleRules {
 
   const MetadataImage& image_;
   TopicConfig defaults_;
-  std::map<std::string, Accepted, std::less<>> accepted_;
+  std::map<std::string, AcceptedTopic, std::less<>> accepted_;
 };
 
 }  // namespace moldau::metadata

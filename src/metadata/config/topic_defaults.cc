@@ -121,7 +121,7 @@ const Field& field_of(std::string_view key) {
 
 ConfigValue topic_default_value(const ConfigKey& key, const ConfigMap& broker) {
   for (const auto& synonym : key.broker_keys) {
-    if (!find_given(broker, synonym.name)) continue;
+    if (!find_raw_value(broker, synonym.name)) continue;
     auto value = node_value(broker, synonym.name);
     if (auto* number = std::get_if<int64_t>(&value)) {
       if (__builtin_mul_overflow(*number, milliseconds_in(synonym.unit), number)) *number = INT64_MAX;

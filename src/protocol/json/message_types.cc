@@ -42,20 +42,20 @@ result<boost::json::value, DecodeError> MessageType::decode_to_json(Reader& read
 result<Bytes, std::string> MessageType::encode_from_json(const boost::json::value& json, int16_t version) const {
   const MessagePtr message = new_message(*this);
   JsonInput input;
-  if (!input.take(json, *type, message.get(), version)) return fail(std::string("not an object"));
+  if (!input.parse(json, *type, message.get(), version)) return fail(std::string("not an object"));
   if (!input.error().empty()) return fail(input.error());
   return encode(*this, message, version);
 }
 
-const MessageType* find_message_type(std::string_view name, std::span<const ListedMessageType> among) {
-  for (const ListedMessageType& listed : among)
-    if (listed.type->name == name) return listed.type;
+const MessageType* find_message_type(std::string_view name, std::span<const ListedMessageType> types) {
+  for (const ListedMessageType& entry : types)
+    if (entry.type->name == name) return entry.type;
   return nullptr;
 }
 
-const MessageType* find_message_type(MessageKind kind, int16_t key, std::span<const ListedMessageType> among) {
-  for (const ListedMessageType& listed : among)
-    if (listed.kind == kind && listed.key == key) return listed.type;
+const MessageType* find_message_type(MessageKind kind, int16_t key, std::span<const ListedMessageType> types) {
+  for (const ListedMessageType& entry : types)
+    if (entry.kind == kind && entry.key == key) return entry.type;
   return nullptr;
 }
 

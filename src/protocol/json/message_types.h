@@ -57,8 +57,8 @@ struct ListedMessageType {
 
 // These return null if there is no such type.
 [[nodiscard]] const MessageType* find_message_type(std::string_view name,
-                                                   std::span<const ListedMessageType> among = message_types());
+                                                   std::span<const ListedMessageType> types = message_types());
 [[nodiscard]] const MessageType* find_message_type(MessageKind kind, int16_t key,
-                                                   std::span<const ListedMessageType> among = message_types());
+                                                   std::span<const ListedMessageType> types = message_types());
 
 }  // namespace moldau::protocol

@@ -50,7 +50,7 @@ boost::json::value array_to_json(const ValueType& type, const void* value, int16
 }
 
 template <class Integer, class Value = Integer>
-bool take_integer(const boost::json::value& json, void* value) {
+bool parse_json_integer(const boost::json::value& json, void* value) {
   if (!json.is_int64() || !std::in_range<Integer>(json.get_int64())) return false;
   *static_cast<Value*>(value) = static_cast<Value>(json.get_int64());
   return true;
@@ -58,7 +58,7 @@ bool take_integer(const boost::json::value& json, void* value) {
 
 // Moves a parsed value to `to`; returns false if parsing failed.
 template <class Value>
-bool take_parsed(std::optional<Value> parsed, void* to) {
+bool store_parsed(std::optional<Value> parsed, void* to) {
   if (parsed) *static_cast<Value*>(to) = std::move(*parsed);
   return parsed.has_value();
 }
@@ -99,8 +99,8 @@ boost::json::value to_json(const ValueType& type, const void* value, int16_t ver
     case ValueKind::array:
       return array_to_json(type, value, version);
     case ValueKind::optional: {
-      const ValueType::Elements held = type.elements(value);
-      return held.count == 0 ? boost::json::value(nullptr) : to_json(*type.element, held.first, version);
+      const ValueType::Elements contained = type.elements(value);
+      return contained.count == 0 ? boost::json::value(nullptr) : to_json(*type.element, contained.first, version);
     }
     case ValueKind::unknown_tagged_fields:
       return to_json(as<std::vector<TaggedField>>(value));
@@ -108,92 +108,93 @@ boost::json::value to_json(const ValueType& type, const void* value, int16_t ver
   MOLDAU_UNREACHABLE("invalid value kind");
 }
 
-bool JsonInput::take(const boost::json::value& json, const ValueType& type, void* value, int16_t version) {
+bool JsonInput::parse(const boost::json::value& json, const ValueType& type, void* value, int16_t version) {
   switch (type.kind) {
     case ValueKind::boolean:
       if (json.is_bool()) *static_cast<bool*>(value) = json.get_bool();
       return json.is_bool();
     case ValueKind::int8:
-      return take_integer<int8_t>(json, value);
+      return parse_json_integer<int8_t>(json, value);
     case ValueKind::int16:
-      return take_integer<int16_t>(json, value);
+      return parse_json_integer<int16_t>(json, value);
     case ValueKind::uint16:
-      return take_integer<uint16_t>(json, value);
+      return parse_json_integer<uint16_t>(json, value);
     case ValueKind::int32:
-      return take_integer<int32_t>(json, value);
+      return parse_json_integer<int32_t>(json, value);
     case ValueKind::uint32:
-      return take_integer<uint32_t>(json, value);
+      return parse_json_integer<uint32_t>(json, value);
     case ValueKind::int64:
-      return take_integer<int64_t>(json, value);
+      return parse_json_integer<int64_t>(json, value);
     case ValueKind::error_code:
-      return take_integer<int16_t, ErrorCode>(json, value);
+      return parse_json_integer<int16_t, ErrorCode>(json, value);
     case ValueKind::float64:
       if (json.is_number()) *static_cast<double*>(value) = json.to_number<double>();
       return json.is_number();
     case ValueKind::uuid:
-      return json.is_string() && take_parsed<Uuid>(Uuid::parse(json.get_string()), value);
+      return json.is_string() && store_parsed<Uuid>(Uuid::parse(json.get_string()), value);
     case ValueKind::string:
       if (json.is_string()) *static_cast<std::string*>(value) = json.get_string();
       return json.is_string();
     case ValueKind::bytes:
-      return json.is_string() && take_parsed<Bytes>(from_base64(json.get_string()), value);
+      return json.is_string() && store_parsed<Bytes>(from_base64(json.get_string()), value);
     case ValueKind::records: {
       auto& records = *static_cast<Records*>(value);
       if (json.is_null()) {
         records = Records();
         return true;
       }
-      if (!json.is_string() || !take_parsed<Bytes>(from_base64(json.get_string()), &held_.emplace_back())) return false;
-      records = Records(held_.back());
+      if (!json.is_string() || !store_parsed<Bytes>(from_base64(json.get_string()), &record_buffers_.emplace_back()))
+        return false;
+      records = Records(record_buffers_.back());
       return true;
     }
     case ValueKind::structure:
-      if (json.is_object()) take_fields(json.get_object(), type, value, version);
+      if (json.is_object()) parse_fields(json.get_object(), type, value, version);
       return json.is_object();
     case ValueKind::array: {
       if (!json.is_array()) return false;
-      auto* element = static_cast<std::byte*>(type.renew(value, json.get_array().size()));
-      for (const boost::json::value& one : json.get_array()) {
-        if (!take(one, *type.element, element, version)) return false;
+      auto* element = static_cast<std::byte*>(type.reset_elements(value, json.get_array().size()));
+      for (const boost::json::value& item : json.get_array()) {
+        if (!parse(item, *type.element, element, version)) return false;
         element += type.element_bytes;
       }
       return true;
     }
     case ValueKind::optional: {
-      void* held = type.renew(value, json.is_null() ? 0 : 1);
-      return json.is_null() || take(json, *type.element, held, version);
+      void* contained = type.reset_elements(value, json.is_null() ? 0 : 1);
+      return json.is_null() || parse(json, *type.element, contained, version);
     }
     case ValueKind::unknown_tagged_fields:
-      return take_tagged_fields(json, *static_cast<std::vector<TaggedField>*>(value));
+      return parse_tagged_fields(json, *static_cast<std::vector<TaggedField>*>(value));
   }
   MOLDAU_UNREACHABLE("invalid value kind");
 }
 
-void JsonInput::take_fields(const boost::json::object& json, const ValueType& type, void* message, int16_t version) {
+void JsonInput::parse_fields(const boost::json::object& json, const ValueType& type, void* message, int16_t version) {
   for (const FieldType& field : type.fields) {
     if (!field.versions.contains(version)) continue;
     const boost::json::value* found = json.if_contains(field.name);
     const bool may_be_absent =
         field.is_worth_writing != nullptr || field.type->kind == ValueKind::unknown_tagged_fields;
-    std::string_view wrong;
+    std::string_view reason;
     if (found == nullptr) {
-      if (!may_be_absent) wrong = " is missing";
-    } else if (!take(*found, *field.type, static_cast<std::byte*>(message) + field.offset, version)) {
-      wrong = " has the wrong type or format";
+      if (!may_be_absent) reason = " is missing";
+    } else if (!parse(*found, *field.type, static_cast<std::byte*>(message) + field.offset, version)) {
+      reason = " has the wrong type or format";
     }
-    if (!wrong.empty() && error_.empty()) error_ = std::string(field.name).append(wrong);
+    if (!reason.empty() && error_.empty()) error_ = std::string(field.name).append(reason);
   }
 }
 
-bool JsonInput::take_tagged_fields(const boost::json::value& json, std::vector<TaggedField>& fields) {
+bool JsonInput::parse_tagged_fields(const boost::json::value& json, std::vector<TaggedField>& fields) {
   if (!json.is_array()) return false;
-  for (const boost::json::value& one : json.get_array()) {
+  for (const boost::json::value& item : json.get_array()) {
     TaggedField& field = fields.emplace_back();
-    const boost::json::object* object = one.if_object();
+    const boost::json::object* object = item.if_object();
     const boost::json::value* tag = object ? object->if_contains("tag") : nullptr;
     const boost::json::value* data = object ? object->if_contains("data") : nullptr;
-    if (tag == nullptr || data == nullptr || !take_integer<uint32_t>(*tag, &field.tag) || !data->is_string() ||
-        !take_parsed<Bytes>(from_base64(data->get_string()), &field.data))
+    if (tag == nullptr || data == nullptr || !parse_json_integer<uint32_t>(*tag, &field.tag) || !data->is_string() ||
+        !store_parsed<Bytes>(from_base64(data->get_string()), &field.data))
       return false;
   }
   return true;

@@ -63,7 +63,7 @@ struct ValueType {
   size_t element_bytes = 0;
   Elements (*elements)(const void* value) = nullptr;
   // Replaces the contents with `count` default elements; returns the first.
-  void* (*renew)(void* value, size_t count) = nullptr;
+  void* (*reset_elements)(void* value, size_t count) = nullptr;
 };
 
 // Converts the message or field at `value` to JSON.
@@ -73,15 +73,15 @@ struct ValueType {
 class JsonInput {
  public:
   // Returns false if `json` does not match `type`. Field-level errors are reported by error().
-  bool take(const boost::json::value& json, const ValueType& type, void* value, int16_t version);
+  bool parse(const boost::json::value& json, const ValueType& type, void* value, int16_t version);
   [[nodiscard]] const std::string& error() const { return error_; }  // the first error, or empty
 
  private:
-  void take_fields(const boost::json::object& json, const ValueType& type, void* message, int16_t version);
-  bool take_tagged_fields(const boost::json::value& json, std::vector<TaggedField>& fields);
+  void parse_fields(const boost::json::object& json, const ValueType& type, void* message, int16_t version);
+  bool parse_tagged_fields(const boost::json::value& json, std::vector<TaggedField>& fields);
 
   std::string error_;
-  std::deque<Bytes> held_;
+  std::deque<Bytes> record_buffers_;
 };
 
 // The descriptor for each possible field type. The generated sources define those for structs.
@@ -126,7 +126,7 @@ inline constexpr ValueType value_type<std::vector<Element>>{
       const auto& elements = *static_cast<const std::vector<Element>*>(value);
       return {const_cast<Element*>(elements.data()), elements.size()};
     },
-    .renew = [](void* value, size_t count) -> void* {
+    .reset_elements = [](void* value, size_t count) -> void* {
       auto& elements = *static_cast<std::vector<Element>*>(value);
       elements = std::vector<Element>(count);
       return elements.data();
@@ -142,7 +142,7 @@ inline constexpr ValueType value_type<std::optional<Value>>{
       const auto& optional = *static_cast<const std::optional<Value>*>(value);
       return {const_cast<Value*>(optional ? &*optional : nullptr), optional ? 1U : 0U};
     },
-    .renew = [](void* value, size_t count) -> void* {
+    .reset_elements = [](void* value, size_t count) -> void* {
       auto& optional = *static_cast<std::optional<Value>*>(value);
       optional = count == 0 ? std::optional<Value>() : Value{};
       return count == 0 ? nullptr : &*optional;

@@ -28,21 +28,21 @@ std::optional<SocketAddress> parse_literal(const Address& address) {
   return std::nullopt;
 }
 
-io_result<std::vector<SocketAddress>> look_up(const Address& address) {
+io_result<std::vector<SocketAddress>> resolve_address(const Address& address) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   const int error = getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found);
   if (error != 0) {
-    const int number = error == EAI_SYSTEM ? errno : error == EAI_AGAIN ? ETIMEDOUT : EHOSTUNREACH;
-    return fail(IoError{number, "resolve", address.host});
+    const int error_number = error == EAI_SYSTEM ? errno : error == EAI_AGAIN ? ETIMEDOUT : EHOSTUNREACH;
+    return fail(IoError{error_number, "resolve", address.host});
   }
   std::vector<SocketAddress> addresses;
-  for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
-    if (each->ai_family != AF_INET && each->ai_family != AF_INET6) continue;
+  for (const addrinfo* info = found; info != nullptr; info = info->ai_next) {
+    if (info->ai_family != AF_INET && info->ai_family != AF_INET6) continue;
     SocketAddress& copy = addresses.emplace_back();
-    memcpy(&copy.storage, each->ai_addr, each->ai_addrlen);
-    copy.size = each->ai_addrlen;
+    memcpy(&copy.storage, info->ai_addr, info->ai_addrlen);
+    copy.size = info->ai_addrlen;
   }
   freeaddrinfo(found);
   if (addresses.empty()) return fail(IoError{EHOSTUNREACH, "resolve", address.host});

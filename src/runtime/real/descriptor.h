@@ -10,26 +10,26 @@ namespace moldau::runtime::real {
 class Descriptor {
  public:
   Descriptor() = default;
-  explicit Descriptor(int number) : number_(number) {}
-  Descriptor(Descriptor&& other) noexcept : number_(std::exchange(other.number_, -1)) {}
+  explicit Descriptor(int fd) : fd_(fd) {}
+  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
   Descriptor& operator=(Descriptor&& other) noexcept {
     if (this != &other) {
       reset();
-      number_ = std::exchange(other.number_, -1);
+      fd_ = std::exchange(other.fd_, -1);
     }
     return *this;
   }
   ~Descriptor() { reset(); }
 
-  [[nodiscard]] int get() const { return number_; }
-  [[nodiscard]] bool valid() const { return number_ >= 0; }
-  [[nodiscard]] int release() { return std::exchange(number_, -1); }
+  [[nodiscard]] int get() const { return fd_; }
+  [[nodiscard]] bool valid() const { return fd_ >= 0; }
+  [[nodiscard]] int release() { return std::exchange(fd_, -1); }
   void reset() {
-    if (number_ >= 0) ::close(std::exchange(number_, -1));
+    if (fd_ >= 0) ::close(std::exchange(fd_, -1));
   }
 
  private:
-  int number_ = -1;
+  int fd_ = -1;
 };
 
 }  // namespace moldau::runtime::real

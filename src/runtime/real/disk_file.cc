@@ -41,14 +41,15 @@ int gather(std::span<const ByteView> parts, size_t skip, iovec (&vectors)[vector
   return count;
 }
 
-bool cannot_nowait(int error) { return error == EOPNOTSUPP || error == ENOSYS || error == EINVAL; }
+bool is_nowait_unsupported(int error) { return error == EOPNOTSUPP || error == ENOSYS || error == EINVAL; }
 
 }  // namespace
 
-ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView into) {
+ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView buffer) {
   size_t done = 0;
-  while (done < into.size()) {
-    const ssize_t n = pread(descriptor, into.data() + done, into.size() - done, static_cast<off_t>(position + done));
+  while (done < buffer.size()) {
+    const ssize_t n =
+        pread(descriptor, buffer.data() + done, buffer.size() - done, static_cast<off_t>(position + done));
     if (n == 0) break;
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return -errno;
@@ -62,19 +63,19 @@ DiskFile::DiskFile(std::string path, Descriptor descriptor, IoPool& pool, MountT
 
 DiskFile::~DiskFile() = default;
 
-std::unexpected<IoError> DiskFile::error(int number, const char* operation) const {
-  return fail(IoError{number, operation, path_});
+std::unexpected<IoError> DiskFile::error(int error_number, const char* operation) const {
+  return fail(IoError{error_number, operation, path_});
 }
 
-ssize_t DiskFile::read_cached(uint64_t position, MutableByteView into) const {
-  iovec vector{into.data(), into.size()};
+ssize_t DiskFile::read_cached(uint64_t position, MutableByteView buffer) const {
+  iovec vector{buffer.data(), buffer.size()};
   while (true) {
     const bool nowait = mount_.read_nowait.load(std::memory_order_relaxed);
     if (!nowait && !mount_.in_memory) return -EAGAIN;
     const ssize_t n = preadv2(descriptor_.get(), &vector, 1, static_cast<off_t>(position), nowait ? RWF_NOWAIT : 0);
     if (n >= 0) return n;
     if (errno == EINTR) continue;
-    if (nowait && cannot_nowait(errno)) {
+    if (nowait && is_nowait_unsupported(errno)) {
       mount_.read_nowait = false;
       continue;
     }
@@ -83,15 +84,15 @@ ssize_t DiskFile::read_cached(uint64_t position, MutableByteView into) const {
 }
 
 std::optional<uint64_t> DiskFile::cached_pages(uint64_t position, uint64_t size_bytes) const {
-  constexpr long cachestat_call = 451;  // Linux 6.5
+  constexpr long cachestat_syscall = 451;  // Linux 6.5
   struct {
     uint64_t offset, size;
   } range{position, size_bytes};
   struct {
     uint64_t cached, dirty, writeback, evicted, recently_evicted;
-  } found{};
-  if (syscall(cachestat_call, descriptor_.get(), &range, &found, 0) != 0) return std::nullopt;
-  return found.cached;
+  } stats{};
+  if (syscall(cachestat_syscall, descriptor_.get(), &range, &stats, 0) != 0) return std::nullopt;
+  return stats.cached;
 }
 
 bool DiskFile::is_cached(uint64_t position, uint64_t size_bytes) const {
@@ -107,76 +108,79 @@ bool DiskFile::is_cached(uint64_t position, uint64_t size_bytes) const {
   return read_cached(end - 1, {&last, 1}) != -EAGAIN || !mount_.read_nowait.load(std::memory_order_relaxed);
 }
 
-task<> DiskFile::bring_into_cache(uint64_t position, uint64_t size_bytes) {
+task<> DiskFile::prefetch(uint64_t position, uint64_t size_bytes) {
   co_await on_io_thread(pool_, Lane::quick, [&] {
     // sendfile to /dev/null waits for the pages without copying them.
-    const Descriptor nowhere(open("/dev/null", O_WRONLY | O_CLOEXEC));
-    off_t at = static_cast<off_t>(position);
-    uint64_t left = size_bytes;
-    while (left > 0) {
-      const ssize_t n = sendfile(nowhere.get(), descriptor_.get(), &at, left);
+    const Descriptor dev_null(open("/dev/null", O_WRONLY | O_CLOEXEC));
+    off_t offset = static_cast<off_t>(position);
+    uint64_t remaining = size_bytes;
+    while (remaining > 0) {
+      const ssize_t n = sendfile(dev_null.get(), descriptor_.get(), &offset, remaining);
       if (n < 0 && errno == EINTR) continue;
       if (n == 0) return;
       if (n < 0) break;
-      left -= static_cast<uint64_t>(n);
+      remaining -= static_cast<uint64_t>(n);
     }
-    if (left == 0) return;
-    const auto bytes = std::make_unique_for_overwrite<std::byte[]>(left);
-    (void)pread_fully(descriptor_.get(), static_cast<uint64_t>(at), {bytes.get(), left});
+    if (remaining == 0) return;
+    const auto bytes = std::make_unique_for_overwrite<std::byte[]>(remaining);
+    (void)pread_fully(descriptor_.get(), static_cast<uint64_t>(offset), {bytes.get(), remaining});
   });
 }
 
-task<io_result<size_t>> DiskFile::read_once_at(uint64_t position, MutableByteView into) {
-  if (mount_.in_memory || into.empty() || cached_pages(position, into.size()) != 0) return read_at(position, into);
-  return read_past_cache(position, into);
+task<io_result<size_t>> DiskFile::read_once_at(uint64_t position, MutableByteView buffer) {
+  if (mount_.in_memory || buffer.empty() || cached_pages(position, buffer.size()) != 0)
+    return read_at(position, buffer);
+  return read_uncached(position, buffer);
 }
 
 // Uses a separate descriptor with readahead disabled, so that later reads do not mistake read-ahead pages for hot data.
-task<io_result<size_t>> DiskFile::read_past_cache(uint64_t position, MutableByteView into) {
+task<io_result<size_t>> DiskFile::read_uncached(uint64_t position, MutableByteView buffer) {
   const ssize_t n = co_await on_io_thread(pool_, Lane::quick, [&]() -> ssize_t {
-    const Descriptor own(open(("/proc/self/fd/" + std::to_string(descriptor_.get())).c_str(), O_RDONLY | O_CLOEXEC));
-    if (own.get() < 0) return pread_fully(descriptor_.get(), position, into);
-    (void)posix_fadvise(own.get(), 0, 0, POSIX_FADV_RANDOM);
-    const ssize_t got = pread_fully(own.get(), position, into);
-    (void)posix_fadvise(own.get(), static_cast<off_t>(position), static_cast<off_t>(into.size()), POSIX_FADV_DONTNEED);
-    return got;
+    const Descriptor reopened(
+        open(("/proc/self/fd/" + std::to_string(descriptor_.get())).c_str(), O_RDONLY | O_CLOEXEC));
+    if (reopened.get() < 0) return pread_fully(descriptor_.get(), position, buffer);
+    (void)posix_fadvise(reopened.get(), 0, 0, POSIX_FADV_RANDOM);
+    const ssize_t bytes_read = pread_fully(reopened.get(), position, buffer);
+    (void)posix_fadvise(reopened.get(), static_cast<off_t>(position), static_cast<off_t>(buffer.size()),
+                        POSIX_FADV_DONTNEED);
+    return bytes_read;
   });
   if (n < 0) co_return error(static_cast<int>(-n), "read");
   co_return static_cast<size_t>(n);
 }
 
-task<io_result<size_t>> DiskFile::read_at(uint64_t position, MutableByteView into) {
-  if (into.size() > inline_limit_bytes) return read_rest(position, into, 0);
+task<io_result<size_t>> DiskFile::read_at(uint64_t position, MutableByteView buffer) {
+  if (buffer.size() > inline_limit_bytes) return read_rest(position, buffer, 0);
   size_t done = 0;
-  while (done < into.size()) {
-    const ssize_t n = read_cached(position + done, into.subspan(done));
+  while (done < buffer.size()) {
+    const ssize_t n = read_cached(position + done, buffer.subspan(done));
     if (n == 0) break;
-    if (n == -EAGAIN) return read_rest(position, into, done);
+    if (n == -EAGAIN) return read_rest(position, buffer, done);
     if (n < 0) return ready(io_result<size_t>(error(static_cast<int>(-n), "read")));
     done += static_cast<size_t>(n);
   }
   return ready(io_result<size_t>(done));
 }
 
-io_result<size_t> DiskFile::read_waiting(uint64_t position, MutableByteView into) {
+io_result<size_t> DiskFile::read_blocking(uint64_t position, MutableByteView buffer) {
   // Read in chunks: many kernels do not preempt a system call, so a shard that wakes up on this core would otherwise
   // wait for the entire read.
-  constexpr size_t piece_bytes = 128 << 10;
+  constexpr size_t chunk_bytes = 128 << 10;
   size_t done = 0;
-  while (done < into.size()) {
+  while (done < buffer.size()) {
     std::this_thread::yield();
-    const MutableByteView piece = into.subspan(done, std::min(piece_bytes, into.size() - done));
-    const ssize_t n = pread_fully(descriptor_.get(), position + done, piece);
+    const MutableByteView chunk = buffer.subspan(done, std::min(chunk_bytes, buffer.size() - done));
+    const ssize_t n = pread_fully(descriptor_.get(), position + done, chunk);
     if (n < 0) return error(static_cast<int>(-n), "read");
     done += static_cast<size_t>(n);
-    if (static_cast<size_t>(n) < piece.size()) break;
+    if (static_cast<size_t>(n) < chunk.size()) break;
   }
   return done;
 }
 
-task<io_result<size_t>> DiskFile::read_rest(uint64_t position, MutableByteView into, size_t done) {
+task<io_result<size_t>> DiskFile::read_rest(uint64_t position, MutableByteView buffer, size_t done) {
   const ssize_t n = co_await on_io_thread(
-      pool_, Lane::quick, [&] { return pread_fully(descriptor_.get(), position + done, into.subspan(done)); });
+      pool_, Lane::quick, [&] { return pread_fully(descriptor_.get(), position + done, buffer.subspan(done)); });
   if (n < 0) co_return error(static_cast<int>(-n), "read");
   co_return done + static_cast<size_t>(n);
 }
@@ -206,37 +210,38 @@ task<io_result<>> DiskFile::write_at(uint64_t position, std::span<const ByteView
     const int nowait_error = write_some(position, parts, done, true);
     if (nowait_error == 0) return ready(io_result<>{});
     if (nowait_error == EAGAIN) return write_rest(position, parts, done);
-    if (!cannot_nowait(nowait_error)) return ready(io_result<>(error(nowait_error, "write")));
+    if (!is_nowait_unsupported(nowait_error)) return ready(io_result<>(error(nowait_error, "write")));
     mount_.write_nowait = false;
   }
-  if (const int failed = write_some(position, parts, done, false)) return ready(io_result<>(error(failed, "write")));
+  if (const int error_number = write_some(position, parts, done, false))
+    return ready(io_result<>(error(error_number, "write")));
   return ready(io_result<>{});
 }
 
 task<io_result<>> DiskFile::write_rest(uint64_t position, std::span<const ByteView> parts, size_t done) {
-  const int failed =
+  const int error_number =
       co_await on_io_thread(pool_, Lane::quick, [&] { return write_some(position, parts, done, false); });
-  if (failed != 0) co_return error(failed, "write");
+  if (error_number != 0) co_return error(error_number, "write");
   co_return io_result<>{};
 }
 
-io_result<> DiskFile::write_waiting(uint64_t position, ByteView bytes) {
+io_result<> DiskFile::write_blocking(uint64_t position, ByteView bytes) {
   size_t done = 0;
-  if (const int failed = write_some(position, {&bytes, 1}, done, false)) return error(failed, "write");
+  if (const int error_number = write_some(position, {&bytes, 1}, done, false)) return error(error_number, "write");
   return {};
 }
 
 task<io_result<>> DiskFile::sync() {
-  const int failed =
+  const int error_number =
       co_await on_io_thread(pool_, Lane::flush, [&] { return fdatasync(descriptor_.get()) == 0 ? 0 : errno; });
-  if (failed != 0) co_return error(failed, "fsync");
+  if (error_number != 0) co_return error(error_number, "fsync");
   co_return io_result<>{};
 }
 
 task<io_result<>> DiskFile::sync_file_system() {
-  const int failed =
+  const int error_number =
       co_await on_io_thread(pool_, Lane::flush, [&] { return syncfs(descriptor_.get()) == 0 ? 0 : errno; });
-  if (failed != 0) co_return error(failed, "syncfs");
+  if (error_number != 0) co_return error(error_number, "syncfs");
   co_return io_result<>{};
 }
 

@@ -25,11 +25,11 @@ class DiskFile final : public File {
   ~DiskFile() override;
 
   [[nodiscard]] const std::string& path() const override { return path_; }
-  task<io_result<size_t>> read_at(uint64_t position, MutableByteView into) override;
-  io_result<size_t> read_waiting(uint64_t position, MutableByteView into) override;
-  task<io_result<size_t>> read_once_at(uint64_t position, MutableByteView into) override;
+  task<io_result<size_t>> read_at(uint64_t position, MutableByteView buffer) override;
+  io_result<size_t> read_blocking(uint64_t position, MutableByteView buffer) override;
+  task<io_result<size_t>> read_once_at(uint64_t position, MutableByteView buffer) override;
   task<io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) override;
-  io_result<> write_waiting(uint64_t position, ByteView bytes) override;
+  io_result<> write_blocking(uint64_t position, ByteView bytes) override;
   task<io_result<>> sync() override;
   task<io_result<>> sync_file_system() override;
   task<io_result<>> truncate(uint64_t size_bytes) override;
@@ -39,21 +39,21 @@ class DiskFile final : public File {
 
   // Non-blocking read from the page cache. Returns the number of bytes read (0 at EOF) or a negated errno: -EAGAIN if
   // the data at `position` is not cached.
-  [[nodiscard]] ssize_t read_cached(uint64_t position, MutableByteView into) const;
+  [[nodiscard]] ssize_t read_cached(uint64_t position, MutableByteView buffer) const;
   // Returns the number of cached pages in this range, or null if the kernel cannot report it.
   [[nodiscard]] std::optional<uint64_t> cached_pages(uint64_t position, uint64_t size_bytes) const;
   // Whether sendfile can send this range without blocking on disk I/O.
   [[nodiscard]] bool is_cached(uint64_t position, uint64_t size_bytes) const;
   // Loads a range into the page cache on an I/O thread. Errors are ignored; the next reader will encounter them.
-  [[nodiscard]] task<> bring_into_cache(uint64_t position, uint64_t size_bytes);
+  [[nodiscard]] task<> prefetch(uint64_t position, uint64_t size_bytes);
 
  private:
-  task<io_result<size_t>> read_past_cache(uint64_t position, MutableByteView into);
-  task<io_result<size_t>> read_rest(uint64_t position, MutableByteView into, size_t done);
+  task<io_result<size_t>> read_uncached(uint64_t position, MutableByteView buffer);
+  task<io_result<size_t>> read_rest(uint64_t position, MutableByteView buffer, size_t done);
   task<io_result<>> write_rest(uint64_t position, std::span<const ByteView> parts, size_t done);
   // Writes `parts`, skipping the first `done` bytes, and advances `done`. Returns 0 or an errno.
   [[nodiscard]] int write_some(uint64_t position, std::span<const ByteView> parts, size_t& done, bool nowait) const;
-  [[nodiscard]] std::unexpected<IoError> error(int number, const char* operation) const;
+  [[nodiscard]] std::unexpected<IoError> error(int error_number, const char* operation) const;
 
   std::string path_;
   Descriptor descriptor_;
@@ -62,6 +62,6 @@ class DiskFile final : public File {
 };
 
 // Blocking read until `buffer` is full or EOF. Returns the number of bytes read or a negated errno.
-[[nodiscard]] ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView into);
+[[nodiscard]] ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView buffer);
 
 }  // namespace moldau::runtime::real

@@ -26,8 +26,8 @@ namespace moldau::runtime::real {
 namespace {
 
 template <class T = void>
-task<io_result<T>> failed(int number, const char* operation, std::string subject) {
-  return ready(io_result<T>(fail(IoError{number, operation, std::move(subject)})));
+task<io_result<T>> failed(int error_number, const char* operation, std::string subject) {
+  return ready(io_result<T>(fail(IoError{error_number, operation, std::move(subject)})));
 }
 
 int open_flags(OpenMode mode) {
@@ -58,8 +58,8 @@ int make_directories(const std::string& path) {
 
 // A directory sync retries when file descriptors run out: the preceding rename must survive a power loss, and the
 // caller cannot roll it back.
-constexpr int descriptor_tries = 100;
-constexpr std::chrono::milliseconds descriptor_pause{50};
+constexpr int max_open_retries = 100;
+constexpr std::chrono::milliseconds open_retry_backoff{50};
 
 }  // namespace
 
@@ -69,9 +69,9 @@ size_t open_file_limit() {
   return std::min<size_t>(limit.rlim_cur, INT_MAX);
 }
 
-bool DiskFileSystem::note_too_many_open(int error) {
+bool DiskFileSystem::check_too_many_open_files(int error) {
   if (error != EMFILE && error != ENFILE) return false;
-  if (has_said_too_many_open_.exchange(true)) return true;
+  if (logged_too_many_open_files_.exchange(true)) return true;
   if (error == EMFILE)
     log_error(
         "too many open files: the limit is {}. Raise it (`ulimit -n`, or LimitNOFILE= in the systemd unit) and restart "
@@ -84,15 +84,15 @@ bool DiskFileSystem::note_too_many_open(int error) {
 }
 
 // Runs on an I/O thread.
-int DiskFileSystem::sync_directory_now(const std::string& path, const char*& operation) {
+int DiskFileSystem::sync_directory_blocking(const std::string& path, const char*& operation) {
   operation = "open";
   Descriptor directory;
-  for (int tries_left = descriptor_tries;; --tries_left) {
+  for (int retries_left = max_open_retries;; --retries_left) {
     directory = Descriptor(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (directory.valid()) break;
     const int error = errno;
-    if (!note_too_many_open(error) || tries_left == 0) return error;
-    std::this_thread::sleep_for(descriptor_pause);
+    if (!check_too_many_open_files(error) || retries_left == 0) return error;
+    std::this_thread::sleep_for(open_retry_backoff);
   }
   operation = "fsync";
   return fsync(directory.get()) == 0 ? 0 : errno;
@@ -103,8 +103,9 @@ MountTraits& DiskFileSystem::mount_of(int descriptor, dev_t device) {
   std::unique_ptr<MountTraits>& mount = mounts_[device];
   if (!mount) {
     mount = std::make_unique<MountTraits>();
-    struct statfs about{};
-    mount->in_memory = fstatfs(descriptor, &about) == 0 && (about.f_type == TMPFS_MAGIC || about.f_type == RAMFS_MAGIC);
+    struct statfs fs_stats{};
+    mount->in_memory =
+        fstatfs(descriptor, &fs_stats) == 0 && (fs_stats.f_type == TMPFS_MAGIC || fs_stats.f_type == RAMFS_MAGIC);
   }
   return *mount;
 }
@@ -114,23 +115,23 @@ task<io_result<FilePtr>> DiskFileSystem::open(std::string path, OpenMode mode) {
   if (mode == OpenMode::create_new || mode == OpenMode::truncate) return open_off_shard(std::move(path), mode);
   const int descriptor = ::open(path.c_str(), open_flags(mode) & ~O_CREAT);
   if (descriptor < 0 && errno == ENOENT && mode == OpenMode::create) return open_off_shard(std::move(path), mode);
-  return ready(opened(descriptor, errno, std::move(path)));
+  return ready(finish_open(descriptor, errno, std::move(path)));
 }
 
 task<io_result<FilePtr>> DiskFileSystem::open_off_shard(std::string path, OpenMode mode) {
   int error = 0;
   const int descriptor = co_await on_io_thread(pool_, Lane::quick, [&] {
-    const int number = ::open(path.c_str(), open_flags(mode), is_private_(path) ? 0600 : 0644);
+    const int fd = ::open(path.c_str(), open_flags(mode), is_private_(path) ? 0600 : 0644);
     error = errno;
-    return number;
+    return fd;
   });
-  co_return opened(descriptor, error, std::move(path));
+  co_return finish_open(descriptor, error, std::move(path));
 }
 
-io_result<FilePtr> DiskFileSystem::opened(int number, int open_error, std::string path) {
-  Descriptor descriptor(number);
+io_result<FilePtr> DiskFileSystem::finish_open(int fd, int open_error, std::string path) {
+  Descriptor descriptor(fd);
   if (!descriptor.valid()) {
-    note_too_many_open(open_error);
+    check_too_many_open_files(open_error);
     return fail(IoError{open_error, "open", std::move(path)});
   }
   struct stat status{};
@@ -143,7 +144,7 @@ io_result<FilePtr> DiskFileSystem::opened(int number, int open_error, std::strin
   return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), pool_, mount);
 }
 
-static io_result<Bytes> read_foreign_now(const std::string& path, uint64_t limit_bytes) {
+static io_result<Bytes> read_external_blocking(const std::string& path, uint64_t limit_bytes) {
   // Without O_NONBLOCK, opening a FIFO blocks until it has a writer.
   const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (!file.valid()) return fail(IoError{errno, "open", path});
@@ -154,18 +155,18 @@ static io_result<Bytes> read_foreign_now(const std::string& path, uint64_t limit
   Bytes contents(static_cast<size_t>(status.st_size));
   size_t count = 0;
   while (count < contents.size()) {
-    const ssize_t got = ::read(file.get(), contents.data() + count, contents.size() - count);
-    if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return fail(IoError{errno, "read", path});
-    if (got == 0) break;
-    count += static_cast<size_t>(got);
+    const ssize_t bytes_read = ::read(file.get(), contents.data() + count, contents.size() - count);
+    if (bytes_read < 0 && errno == EINTR) continue;
+    if (bytes_read < 0) return fail(IoError{errno, "read", path});
+    if (bytes_read == 0) break;
+    count += static_cast<size_t>(bytes_read);
   }
   contents.resize(count);
   return contents;
 }
 
-task<io_result<Bytes>> DiskFileSystem::read_foreign(std::string path, uint64_t limit_bytes) {
-  co_return co_await on_io_thread(pool_, Lane::quick, [&] { return read_foreign_now(path, limit_bytes); });
+task<io_result<Bytes>> DiskFileSystem::read_external(std::string path, uint64_t limit_bytes) {
+  co_return co_await on_io_thread(pool_, Lane::quick, [&] { return read_external_blocking(path, limit_bytes); });
 }
 
 task<io_result<>> DiskFileSystem::rename(std::string from, std::string to) {
@@ -188,7 +189,7 @@ task<io_result<>> DiskFileSystem::create_directories(std::string path) {
 
 task<io_result<>> DiskFileSystem::sync_directory(std::string path) {
   const char* operation = nullptr;
-  const int error = co_await on_io_thread(pool_, Lane::flush, [&] { return sync_directory_now(path, operation); });
+  const int error = co_await on_io_thread(pool_, Lane::flush, [&] { return sync_directory_blocking(path, operation); });
   if (error != 0) co_return fail(IoError{error, operation, path});
   co_return io_result<>{};
 }
@@ -198,7 +199,7 @@ task<io_result<std::vector<DirectoryEntry>>> DiskFileSystem::list(std::string pa
   DIR* const directory = opendir(path.c_str());
   if (directory == nullptr) {
     const int open_error = errno;
-    note_too_many_open(open_error);
+    check_too_many_open_files(open_error);
     return failed<std::vector<DirectoryEntry>>(open_error, "list", std::move(path));
   }
   int error = 0;
@@ -227,15 +228,15 @@ task<io_result<FileStatus>> DiskFileSystem::status(std::string path) {
   struct statx found{};
   if (statx(AT_FDCWD, path.c_str(), 0, STATX_BASIC_STATS | STATX_BTIME, &found) != 0)
     return failed<FileStatus>(errno, "stat", std::move(path));
-  const auto ms_of = [](const statx_timestamp& time) -> int64_t {
+  const auto to_ms = [](const statx_timestamp& time) -> int64_t {
     return time.tv_sec * 1000 + time.tv_nsec / 1'000'000;
   };
-  const bool has_birth = (found.stx_mask & STATX_BTIME) != 0;
+  const bool has_birth_time = (found.stx_mask & STATX_BTIME) != 0;
   return ready(io_result<FileStatus>(
       FileStatus{.size_bytes = found.stx_size,
-                 .modified_ms = ms_of(found.stx_mtime),
-                 .changed_ms = ms_of(found.stx_ctime),
-                 .created_ns = has_birth ? found.stx_btime.tv_sec * 1'000'000'000 + found.stx_btime.tv_nsec : 0,
+                 .modified_ms = to_ms(found.stx_mtime),
+                 .changed_ms = to_ms(found.stx_ctime),
+                 .created_ns = has_birth_time ? found.stx_btime.tv_sec * 1'000'000'000 + found.stx_btime.tv_nsec : 0,
                  .is_directory = S_ISDIR(found.stx_mode)}));
 }
 
@@ -251,24 +252,26 @@ task<io_result<>> DiskFileSystem::set_modified_ms(std::string path, int64_t modi
 task<io_result<std::unique_ptr<FileLock>>> DiskFileSystem::lock(std::string path) { return ready(lock_file(path)); }
 
 task<io_result<DiskSpace>> DiskFileSystem::space(std::string path) {
-  struct statvfs about{};
-  if (statvfs(path.c_str(), &about) != 0) return failed<DiskSpace>(errno, "stat the file system of", std::move(path));
-  return ready(io_result<DiskSpace>(DiskSpace{.total_bytes = static_cast<uint64_t>(about.f_blocks) * about.f_frsize,
-                                              .free_bytes = static_cast<uint64_t>(about.f_bavail) * about.f_frsize}));
+  struct statvfs fs_stats{};
+  if (statvfs(path.c_str(), &fs_stats) != 0)
+    return failed<DiskSpace>(errno, "stat the file system of", std::move(path));
+  return ready(
+      io_result<DiskSpace>(DiskSpace{.total_bytes = static_cast<uint64_t>(fs_stats.f_blocks) * fs_stats.f_frsize,
+                                     .free_bytes = static_cast<uint64_t>(fs_stats.f_bavail) * fs_stats.f_frsize}));
 }
 
 // Returns the device and inode of the longest existing prefix, followed by the missing path components.
 task<io_result<std::string>> DiskFileSystem::identity(std::string path) {
   std::error_code error;
-  std::filesystem::path there = std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  std::filesystem::path existing = std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
   if (error) return failed<std::string>(error.value(), "resolve", std::move(path));
-  if (!there.has_filename() && there.has_relative_path()) there = there.parent_path();  // trailing slash
+  if (!existing.has_filename() && existing.has_relative_path()) existing = existing.parent_path();  // trailing slash
   std::string missing;
   struct stat found{};
-  while (stat(there.c_str(), &found) != 0) {
-    if (errno != ENOENT || !there.has_relative_path()) return failed<std::string>(errno, "stat", there.string());
-    missing = "/" + there.filename().string() + missing;
-    there = there.parent_path();
+  while (stat(existing.c_str(), &found) != 0) {
+    if (errno != ENOENT || !existing.has_relative_path()) return failed<std::string>(errno, "stat", existing.string());
+    missing = "/" + existing.filename().string() + missing;
+    existing = existing.parent_path();
   }
   return ready(io_result<std::string>(fmt::format("{}:{}{}", found.st_dev, found.st_ino, missing)));
 }

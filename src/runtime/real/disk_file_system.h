@@ -30,20 +30,20 @@ class DiskFileSystem final : public FileSystem {
   task<io_result<std::unique_ptr<FileLock>>> lock(std::string path) override;
   task<io_result<DiskSpace>> space(std::string path) override;
   task<io_result<std::string>> identity(std::string path) override;
-  task<io_result<Bytes>> read_foreign(std::string path, uint64_t limit_bytes) override;
+  task<io_result<Bytes>> read_external(std::string path, uint64_t limit_bytes) override;
 
  private:
   task<io_result<FilePtr>> open_off_shard(std::string path, OpenMode mode);
   // Converts the result of open(2): a descriptor, or a negative value and its errno.
-  io_result<FilePtr> opened(int descriptor, int error, std::string path);
+  io_result<FilePtr> finish_open(int descriptor, int error, std::string path);
   MountTraits& mount_of(int descriptor, dev_t device);
-  int sync_directory_now(const std::string& path, const char*& operation);
+  int sync_directory_blocking(const std::string& path, const char*& operation);
   // Returns whether `error` is EMFILE or ENFILE, and logs advice the first time it is.
-  bool note_too_many_open(int error);
+  bool check_too_many_open_files(int error);
 
   IoPool& pool_;
   bool (*is_private_)(std::string_view path);
-  std::atomic<bool> has_said_too_many_open_{false};
+  std::atomic<bool> logged_too_many_open_files_{false};
   std::mutex mounts_mutex_;
   std::map<dev_t, std::unique_ptr<MountTraits>> mounts_;  // guarded by mounts_mutex_; entries are never removed
 };

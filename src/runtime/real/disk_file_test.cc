@@ -13,7 +13,7 @@
 namespace moldau::runtime::real {
 namespace {
 
-task<std::string> text_of(FileSystem& files, std::string path) {
+task<std::string> read_as_string(FileSystem& files, std::string path) {
   auto contents = co_await read_file(files, std::move(path));
   if (!contents) co_return contents.error().message();
   co_return std::string(as_text(*contents));
@@ -27,17 +27,17 @@ TEST(DiskFile, writes_parts_consecutively_and_reads_them_back) {
     const ByteView parts[] = {as_bytes("hello"), {}, as_bytes(", "), as_bytes("world")};
     EXPECT_TRUE(co_await file->write_at(3, parts));
     EXPECT_EQ(*co_await file->size(), 15u);
-    Bytes back(64);
-    EXPECT_EQ(*co_await file->read_at(3, back), 12u);  // short read at EOF
-    EXPECT_EQ(as_text(ByteView(back).first(12)), "hello, world");
-    EXPECT_EQ(*co_await file->read_at(15, back), 0u);
-    Bytes waited(64);
-    EXPECT_EQ(*file->read_waiting(3, waited), 12u);
-    EXPECT_EQ(as_text(ByteView(waited).first(12)), "hello, world");
-    EXPECT_EQ(*file->read_waiting(15, waited), 0u);
+    Bytes read_back(64);
+    EXPECT_EQ(*co_await file->read_at(3, read_back), 12u);  // short read at EOF
+    EXPECT_EQ(as_text(ByteView(read_back).first(12)), "hello, world");
+    EXPECT_EQ(*co_await file->read_at(15, read_back), 0u);
+    Bytes blocking_buffer(64);
+    EXPECT_EQ(*file->read_blocking(3, blocking_buffer), 12u);
+    EXPECT_EQ(as_text(ByteView(blocking_buffer).first(12)), "hello, world");
+    EXPECT_EQ(*file->read_blocking(15, blocking_buffer), 0u);
     EXPECT_TRUE(co_await file->sync());
     EXPECT_TRUE(co_await file->truncate(5));
-    EXPECT_EQ(co_await text_of(files, directory / "a"), std::string("\0\0\0he", 5));
+    EXPECT_EQ(co_await read_as_string(files, directory / "a"), std::string("\0\0\0he", 5));
   });
 }
 
@@ -50,7 +50,7 @@ TEST(DiskFile, writes_more_parts_than_fit_in_one_syscall) {
     EXPECT_TRUE(co_await file->write_at(0, parts));
     std::string expected;
     for (int i = 0; i < 1000; ++i) expected += "abc";
-    EXPECT_EQ(co_await text_of(files, directory / "a"), expected);
+    EXPECT_EQ(co_await read_as_string(files, directory / "a"), expected);
   });
 }
 
@@ -62,14 +62,14 @@ TEST(DiskFile, large_transfers_use_an_io_thread) {
     for (size_t i = 0; i < large.size(); ++i) large[i] = static_cast<std::byte>(i * 31 >> 7);
     const ByteView parts[] = {ByteView(large).first(12345), ByteView(large).subspan(12345)};
     EXPECT_TRUE(co_await file->write_at(0, parts));
-    Bytes back(large.size() + 1);
-    EXPECT_EQ(*co_await file->read_at(0, back), large.size());
-    back.resize(large.size());
-    EXPECT_EQ(back, large);
-    Bytes waited(large.size() + 1);
-    EXPECT_EQ(*file->read_waiting(0, waited), large.size());
-    waited.resize(large.size());
-    EXPECT_EQ(waited, large);
+    Bytes read_back(large.size() + 1);
+    EXPECT_EQ(*co_await file->read_at(0, read_back), large.size());
+    read_back.resize(large.size());
+    EXPECT_EQ(read_back, large);
+    Bytes blocking_buffer(large.size() + 1);
+    EXPECT_EQ(*file->read_blocking(0, blocking_buffer), large.size());
+    blocking_buffer.resize(large.size());
+    EXPECT_EQ(blocking_buffer, large);
   });
 }
 
@@ -83,15 +83,17 @@ TEST(DiskFile, read_once_does_not_pollute_page_cache) {
     EXPECT_TRUE(co_await file->sync());
     const auto& disk_file = dynamic_cast<const DiskFile&>(*file);
     EXPECT_EQ(posix_fadvise(file->native_handle(), 0, 0, POSIX_FADV_DONTNEED), 0);
-    const bool can_tell = disk_file.cached_pages(0, contents.size()) == 0;  // not tmpfs, and cachestat is available
-    Bytes back(256 << 10);
-    EXPECT_EQ(*co_await file->read_once_at(0, back), back.size());
-    EXPECT_TRUE(equal(back, ByteView(contents).first(back.size())));
-    if (can_tell) EXPECT_EQ(disk_file.cached_pages(0, contents.size()), 0U);
-    EXPECT_EQ(*co_await file->read_at(512 << 10, back), back.size());
-    EXPECT_EQ(*co_await file->read_once_at(512 << 10, back), back.size());
-    if (can_tell)
-      EXPECT_GE(*disk_file.cached_pages(512 << 10, back.size()), back.size() / static_cast<size_t>(getpagesize()));
+    const bool can_inspect_cache =
+        disk_file.cached_pages(0, contents.size()) == 0;  // not tmpfs, and cachestat is available
+    Bytes read_back(256 << 10);
+    EXPECT_EQ(*co_await file->read_once_at(0, read_back), read_back.size());
+    EXPECT_TRUE(equal(read_back, ByteView(contents).first(read_back.size())));
+    if (can_inspect_cache) EXPECT_EQ(disk_file.cached_pages(0, contents.size()), 0U);
+    EXPECT_EQ(*co_await file->read_at(512 << 10, read_back), read_back.size());
+    EXPECT_EQ(*co_await file->read_once_at(512 << 10, read_back), read_back.size());
+    if (can_inspect_cache)
+      EXPECT_GE(*disk_file.cached_pages(512 << 10, read_back.size()),
+                read_back.size() / static_cast<size_t>(getpagesize()));
   });
 }
 
@@ -116,10 +118,10 @@ TEST(DiskFile, prefetch_caches_range_up_to_eof) {
     const FilePtr file = co_await make_cold_file(environment, directory / "a", size);
     auto& disk_file = dynamic_cast<DiskFile&>(*file);
     if (!can_be_cold(disk_file)) co_return;
-    co_await disk_file.bring_into_cache(100'000, 256 << 10);
+    co_await disk_file.prefetch(100'000, 256 << 10);
     EXPECT_TRUE(disk_file.is_cached(100'000, 256 << 10));
     EXPECT_FALSE(disk_file.is_cached(0, size));
-    co_await disk_file.bring_into_cache(900'000, 1 << 20);
+    co_await disk_file.prefetch(900'000, 1 << 20);
     EXPECT_TRUE(disk_file.is_cached(900'000, size - 900'000));
   });
 }
@@ -132,12 +134,13 @@ TEST(DiskFile, page_with_read_in_flight_is_not_cached) {
     const FilePtr file = co_await make_cold_file(environment, directory / "a", size);
     const auto& disk_file = dynamic_cast<const DiskFile&>(*file);
     if (!can_be_cold(disk_file)) co_return;
-    Bytes back(range);
-    for (uint64_t at = 0; at < size; at += range) {
-      EXPECT_EQ(posix_fadvise(file->native_handle(), static_cast<off_t>(at), range, POSIX_FADV_WILLNEED), 0);
+    Bytes read_back(range);
+    for (uint64_t position = 0; position < size; position += range) {
+      EXPECT_EQ(posix_fadvise(file->native_handle(), static_cast<off_t>(position), range, POSIX_FADV_WILLNEED), 0);
       bool is_cached = false;
-      for (int look = 0; look < 100'000 && !is_cached; ++look) is_cached = disk_file.is_cached(at, range);
-      if (is_cached) EXPECT_EQ(disk_file.read_cached(at, back), range) << "at " << at;
+      for (int attempt = 0; attempt < 100'000 && !is_cached; ++attempt)
+        is_cached = disk_file.is_cached(position, range);
+      if (is_cached) EXPECT_EQ(disk_file.read_cached(position, read_back), range) << "at " << position;
     }
   });
 }
@@ -147,9 +150,9 @@ TEST(DiskFile, reads_data_evicted_from_page_cache) {
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     const Bytes contents(200'000, std::byte{7});
     const FilePtr file = co_await make_cold_file(environment, directory / "a", contents.size());
-    Bytes back(contents.size());
-    EXPECT_EQ(*co_await file->read_at(0, back), contents.size());
-    EXPECT_EQ(back, contents);
+    Bytes read_back(contents.size());
+    EXPECT_EQ(*co_await file->read_at(0, read_back), contents.size());
+    EXPECT_EQ(read_back, contents);
   });
 }
 
@@ -162,11 +165,11 @@ TEST(DiskFileSystem, honors_open_modes) {
     const ByteView text[] = {as_bytes("text")};
     EXPECT_TRUE(co_await (*co_await files.open(path, OpenMode::create))->write_at(0, text));
     EXPECT_TRUE(co_await (*co_await files.open(path, OpenMode::create))->write_at(4, text));
-    EXPECT_EQ(co_await text_of(files, path), "texttext");
+    EXPECT_EQ(co_await read_as_string(files, path), "texttext");
     EXPECT_TRUE(co_await (*co_await files.open(path, OpenMode::read_write))->write_at(8, text));
-    EXPECT_EQ(co_await text_of(files, path), "texttexttext");
+    EXPECT_EQ(co_await read_as_string(files, path), "texttexttext");
     EXPECT_TRUE(co_await files.open(path, OpenMode::truncate));
-    EXPECT_EQ(co_await text_of(files, path), "");
+    EXPECT_EQ(co_await read_as_string(files, path), "");
     EXPECT_EQ((co_await files.open(directory / "missing/a", OpenMode::create)).error(),
               (IoError{ENOENT, "open", directory / "missing/a"}));
   });
@@ -178,16 +181,16 @@ TEST(DiskFileSystem, restricts_private_files_to_owner) {
   const auto environment =
       make_real_environment({.is_private = [](std::string_view path) { return path.ends_with("secret"); }});
   environment->run([&]() -> task<void> {
-    constexpr auto by_all = fs::perms::group_read | fs::perms::others_read;
+    constexpr auto world_readable = fs::perms::group_read | fs::perms::others_read;
     const auto permissions = [&](const char* name) { return fs::status(directory / name).permissions(); };
     FileSystem& files = environment->files();
     EXPECT_TRUE(co_await files.open(directory / "records", OpenMode::create));
     EXPECT_TRUE(co_await files.open(directory / "secret", OpenMode::create));
-    EXPECT_NE(permissions("records") & by_all, fs::perms::none);
-    EXPECT_EQ(permissions("secret") & by_all, fs::perms::none);
-    fs::permissions(directory / "secret", by_all, fs::perm_options::add);  // as left by an older version
+    EXPECT_NE(permissions("records") & world_readable, fs::perms::none);
+    EXPECT_EQ(permissions("secret") & world_readable, fs::perms::none);
+    fs::permissions(directory / "secret", world_readable, fs::perm_options::add);  // as left by an older version
     EXPECT_TRUE(co_await files.open(directory / "secret", OpenMode::read));
-    EXPECT_EQ(permissions("secret") & by_all, fs::perms::none);
+    EXPECT_EQ(permissions("secret") & world_readable, fs::perms::none);
   });
 }
 
@@ -241,11 +244,11 @@ TEST(DiskFileSystem, equivalent_paths_have_same_identity) {
     EXPECT_TRUE(co_await files.create_directories(directory / "there"));
     EXPECT_TRUE(co_await files.create_directories(directory / "other"));
     EXPECT_EQ(symlink((directory / "there").c_str(), (directory / "link").c_str()), 0);
-    const std::string there = *co_await files.identity(directory / "there");
-    EXPECT_EQ(*co_await files.identity(directory / "there/"), there);
-    EXPECT_EQ(*co_await files.identity(directory / "./other/../there"), there);
-    EXPECT_EQ(*co_await files.identity(directory / "link"), there);
-    EXPECT_NE(*co_await files.identity(directory / "other"), there);
+    const std::string expected = *co_await files.identity(directory / "there");
+    EXPECT_EQ(*co_await files.identity(directory / "there/"), expected);
+    EXPECT_EQ(*co_await files.identity(directory / "./other/../there"), expected);
+    EXPECT_EQ(*co_await files.identity(directory / "link"), expected);
+    EXPECT_NE(*co_await files.identity(directory / "other"), expected);
     // Paths that do not exist yet.
     EXPECT_EQ(*co_await files.identity(directory / "link/new/data/"),
               *co_await files.identity(directory / "there/new/./data"));
@@ -262,17 +265,17 @@ TEST(FileLock, excludes_others_until_released) {
       const pid_t child = fork();
       if (child == 0) {
         const int descriptor = open((directory / ".lock").c_str(), O_RDWR);
-        struct flock whole{};
-        whole.l_type = F_WRLCK;
-        _exit(fcntl(descriptor, F_SETLK, &whole) == 0 ? 0 : 1);
+        struct flock whole_file{};
+        whole_file.l_type = F_WRLCK;
+        _exit(fcntl(descriptor, F_SETLK, &whole_file) == 0 ? 0 : 1);
       }
       int status = 0;
       waitpid(child, &status, 0);
       return WEXITSTATUS(status) == 0;
     };
     {
-      const auto held = co_await files.lock(directory / ".lock");
-      EXPECT_TRUE(held);
+      const auto lock = co_await files.lock(directory / ".lock");
+      EXPECT_TRUE(lock);
       EXPECT_FALSE(other_process_can_lock());
       EXPECT_EQ((co_await files.lock(directory / ".lock")).error().error_number, EWOULDBLOCK);
       EXPECT_FALSE(other_process_can_lock());  // the failed attempt did not release the first lock
@@ -288,10 +291,10 @@ TEST(DiskFile, read_external_requires_a_regular_file) {
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
     EXPECT_TRUE(co_await write_file_atomically(files, directory / "key", to_bytes("secret")));
-    EXPECT_EQ(as_text(*co_await files.read_foreign(directory / "key", 6)), "secret");
-    EXPECT_EQ((co_await files.read_foreign(directory / "key", 5)).error().error_number, EFBIG);
-    EXPECT_EQ((co_await files.read_foreign(directory / "pipe", 6)).error().error_number, ESPIPE);
-    EXPECT_EQ((co_await files.read_foreign(directory / "none", 6)).error().error_number, ENOENT);
+    EXPECT_EQ(as_text(*co_await files.read_external(directory / "key", 6)), "secret");
+    EXPECT_EQ((co_await files.read_external(directory / "key", 5)).error().error_number, EFBIG);
+    EXPECT_EQ((co_await files.read_external(directory / "pipe", 6)).error().error_number, ESPIPE);
+    EXPECT_EQ((co_await files.read_external(directory / "none", 6)).error().error_number, ENOENT);
   });
 }
 

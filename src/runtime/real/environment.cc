@@ -55,10 +55,10 @@ void pin_to(const cpu_set_t& allowed, int n) {
   n %= count;
   for (int cpu = 0; cpu < CPU_SETSIZE; ++cpu) {
     if (!CPU_ISSET(cpu, &allowed) || n-- > 0) continue;
-    cpu_set_t one;
-    CPU_ZERO(&one);
-    CPU_SET(cpu, &one);
-    pthread_setaffinity_np(pthread_self(), sizeof one, &one);
+    cpu_set_t cpu_set;
+    CPU_ZERO(&cpu_set);
+    CPU_SET(cpu, &cpu_set);
+    pthread_setaffinity_np(pthread_self(), sizeof cpu_set, &cpu_set);
     return;
   }
 }
@@ -66,8 +66,8 @@ void pin_to(const cpu_set_t& allowed, int n) {
 // One thread per shard, or more if memory allows, so that a few long jobs do not block the short ones.
 int compute_threads(const RealOptions& options) {
   const MemoryPlan plan = MemoryPlan::of(options.memory_limit_bytes, static_cast<size_t>(options.shards));
-  const size_t affordable = options.memory_limit_bytes / 12 / plan.max_batch_bytes;
-  return std::max({options.shards, 2, static_cast<int>(std::min<size_t>(affordable, 8))});
+  const size_t max_by_memory = options.memory_limit_bytes / 12 / plan.max_batch_bytes;
+  return std::max({options.shards, 2, static_cast<int>(std::min<size_t>(max_by_memory, 8))});
 }
 
 // By default glibc gives each thread an arena, and after some time keeps even blocks of 32 MiB there for reuse
@@ -111,8 +111,8 @@ class LinuxEnvironment final : public RealEnvironment {
     timex report{};
     const int state = adjtimex(&report);
     if (state < 0 || state == TIME_ERROR || (report.status & STA_UNSYNC) != 0) return false;
-    constexpr int64_t same_clock_ms = 2000;
-    return std::abs(report.time.tv_sec * 1000 - wall_clock_ms()) < same_clock_ms;
+    constexpr int64_t max_skew_ms = 2000;
+    return std::abs(report.time.tv_sec * 1000 - wall_clock_ms()) < max_skew_ms;
   }
   [[nodiscard]] int64_t uptime_ms() const override {
     timespec now{};
@@ -133,7 +133,7 @@ class LinuxEnvironment final : public RealEnvironment {
   [[nodiscard]] size_t memory_limit_bytes() const override { return options_.memory_limit_bytes; }
   [[nodiscard]] AlarmLevel memory_alarm() override { return memory_alarm_.level(); }
   task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::compute, std::move(work)); }
-  task<result<WebAnswer, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
+  task<result<WebResponse, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 
   void run(std::move_only_function<task<void>()> main) override {
     std::optional<SignalWatch> signals;
@@ -156,13 +156,13 @@ class LinuxEnvironment final : public RealEnvironment {
     threads.emplace_back([this] {
       for (EventLoop loop(*quorum_shard_); !loop.is_stopped();) loop.run_turn();
     });
-    const cpu_set_t before = allowed;
+    const cpu_set_t original_affinity = allowed;
     if (options_.pin) pin_to(allowed, 0);
     shard_threads.run(0);
     for (std::thread& thread : threads) thread.join();
     pool_.stop();
     web_.stop();
-    if (options_.pin) pthread_setaffinity_np(pthread_self(), sizeof before, &before);
+    if (options_.pin) pthread_setaffinity_np(pthread_self(), sizeof original_affinity, &original_affinity);
   }
 
  private:

@@ -28,12 +28,12 @@ TEST(RealEnvironment, runs_main_on_shard_0_and_returns_when_it_has_ended) {
   EXPECT_EQ(Shard::current_or_null(), nullptr);
 }
 
-task<std::thread::id> thread_of_shard() { co_return std::this_thread::get_id(); }
+task<std::thread::id> shard_thread_id() { co_return std::this_thread::get_id(); }
 
 TEST(RealEnvironment, runs_each_shard_on_its_own_thread) {
   std::set<std::thread::id> threads;
   run_in_environment(4, [&](Environment& environment) -> task<void> {
-    for (Shard* shard : environment.shards()) threads.insert(co_await call_on(*shard, thread_of_shard));
+    for (Shard* shard : environment.shards()) threads.insert(co_await call_on(*shard, shard_thread_id));
     EXPECT_EQ(&Shard::current(), environment.shards()[0]);
   });
   EXPECT_EQ(threads.size(), 4u);
@@ -50,18 +50,18 @@ TEST(RealEnvironment, a_busy_shard_does_not_delay_the_quorum_thread) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(120);
     while (!ran && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
     EXPECT_TRUE(ran);
-    const auto here = std::this_thread::get_id();
-    EXPECT_NE(co_await call_on(quorum, thread_of_shard), here);
+    const auto main_thread = std::this_thread::get_id();
+    EXPECT_NE(co_await call_on(quorum, shard_thread_id), main_thread);
     EXPECT_EQ(&Shard::current(), environment.shards()[0]);
   });
 }
 
-task<void> meet(Environment& environment, std::atomic<int>& arrived, int all) {
+task<void> rendezvous(Environment& environment, std::atomic<int>& arrived, int expected) {
   co_await environment.run_off_shard([&] {
     ++arrived;
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(120);
-    while (arrived < all && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
-    EXPECT_EQ(arrived, all);
+    while (arrived < expected && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+    EXPECT_EQ(arrived, expected);
   });
 }
 
@@ -72,7 +72,7 @@ TEST(RealEnvironment, jobs_submitted_in_one_turn_run_concurrently) {
     std::this_thread::sleep_for(std::chrono::milliseconds(20));  // until the pool thread is idle again
     std::atomic<int> arrived{0};
     Scope jobs;
-    for (int i = 0; i < 4; ++i) jobs.spawn(meet(environment, arrived, 4));
+    for (int i = 0; i < 4; ++i) jobs.spawn(rendezvous(environment, arrived, 4));
     co_await jobs.join();
   });
 }
@@ -91,7 +91,7 @@ TEST(RealEnvironment, memory_limit_bounds_concurrent_compute_jobs) {
   });
 }
 
-task<void> pass_around(Environment& environment, int rounds, std::vector<int>& counts) {
+task<void> hop_between_shards(Environment& environment, int rounds, std::vector<int>& counts) {
   for (int i = 0; i < rounds; ++i) {
     Shard& next = *environment.shards()[static_cast<size_t>(i) % environment.shards().size()];
     co_await next.enter();
@@ -104,7 +104,7 @@ TEST(RealEnvironment, tasks_hop_between_shards_without_data_races) {
   std::vector<int> counts(4, 0);
   run_in_environment(4, [&](Environment& environment) -> task<void> {
     Scope scope;
-    for (int i = 0; i < 50; ++i) scope.spawn(pass_around(environment, 400, counts));
+    for (int i = 0; i < 50; ++i) scope.spawn(hop_between_shards(environment, 400, counts));
     co_await scope.join();
   });
   EXPECT_EQ(counts, (std::vector<int>{5000, 5000, 5000, 5000}));
@@ -146,11 +146,11 @@ TEST(RealEnvironment, a_signal_wait_ends_at_its_deadline_or_when_notified) {
 
 TEST(RealEnvironment, run_off_shard_uses_worker_thread_and_resumes_on_shard) {
   run_in_environment(2, [&](Environment& environment) -> task<void> {
-    const auto home = std::this_thread::get_id();
+    const auto shard_thread = std::this_thread::get_id();
     std::thread::id worker;
     co_await environment.run_off_shard([&] { worker = std::this_thread::get_id(); });
-    EXPECT_EQ(std::this_thread::get_id(), home);
-    EXPECT_NE(worker, home);
+    EXPECT_EQ(std::this_thread::get_id(), shard_thread);
+    EXPECT_NE(worker, shard_thread);
   });
 }
 
@@ -174,33 +174,33 @@ class DefaultSignals {
 
 TEST(RealEnvironment, delivers_shutdown_signals_to_shard_0) {
   const DefaultSignals signals;
-  std::vector<int> came;
+  std::vector<int> received;
   Signal* arrived = nullptr;
   const auto environment = make_real_environment({.shards = 2, .on_signal = [&](int signal) {
                                                     EXPECT_EQ(Shard::current().index(), 0);
-                                                    came.push_back(signal);
+                                                    received.push_back(signal);
                                                     if (arrived != nullptr) arrived->notify_all();
                                                   }});
   environment->run([&]() -> task<void> {
     Signal signal;
     arrived = &signal;
     kill(getpid(), SIGTERM);
-    while (came.empty()) co_await signal.wait();
+    while (received.empty()) co_await signal.wait();
     kill(getpid(), SIGINT);
-    while (came.size() < 2) co_await signal.wait();
+    while (received.size() < 2) co_await signal.wait();
     kill(getpid(), SIGHUP);  // the terminal was closed
-    while (came.size() < 3) co_await signal.wait();
+    while (received.size() < 3) co_await signal.wait();
   });
-  EXPECT_EQ(came, (std::vector<int>{SIGTERM, SIGINT, SIGHUP}));
+  EXPECT_EQ(received, (std::vector<int>{SIGTERM, SIGINT, SIGHUP}));
 }
 
 TEST(RealEnvironment, a_signal_that_was_ignored_before_stays_ignored) {
   const DefaultSignals signals;
   std::signal(SIGHUP, SIG_IGN);  // as under nohup
-  std::vector<int> came;
+  std::vector<int> received;
   Signal* arrived = nullptr;
   const auto environment = make_real_environment({.on_signal = [&](int signal) {
-    came.push_back(signal);
+    received.push_back(signal);
     if (arrived != nullptr) arrived->notify_all();
   }});
   environment->run([&]() -> task<void> {
@@ -208,9 +208,9 @@ TEST(RealEnvironment, a_signal_that_was_ignored_before_stays_ignored) {
     arrived = &signal;
     kill(getpid(), SIGHUP);
     kill(getpid(), SIGTERM);
-    while (came.empty()) co_await signal.wait();
+    while (received.empty()) co_await signal.wait();
   });
-  EXPECT_EQ(came, (std::vector<int>{SIGTERM}));
+  EXPECT_EQ(received, (std::vector<int>{SIGTERM}));
 }
 
 TEST(RealEnvironment, uses_no_cpu_while_idle) {
@@ -218,8 +218,8 @@ TEST(RealEnvironment, uses_no_cpu_while_idle) {
   rusage after{};
   run_in_environment(4, [&](Environment& environment) -> task<void> {
     // Threads that are still starting wait for locks, which would count too.
-    for (Shard* shard : environment.shards()) (void)co_await call_on(*shard, thread_of_shard);
-    (void)co_await call_on(environment.quorum_shard(), thread_of_shard);
+    for (Shard* shard : environment.shards()) (void)co_await call_on(*shard, shard_thread_id);
+    (void)co_await call_on(environment.quorum_shard(), shard_thread_id);
     co_await sleep_ms(100);
     getrusage(RUSAGE_SELF, &before);
     co_await sleep_ms(100);

@@ -12,25 +12,25 @@ namespace moldau::runtime::real {
 namespace {
 
 constexpr int64_t long_turn_us = 10'000;
-constexpr int64_t complaint_interval_us = 1'000'000;
+constexpr int64_t warning_interval_us = 1'000'000;
 constexpr int max_rounds_per_turn = 32;
-constexpr int events_at_once = 128;
+constexpr int max_events_per_poll = 128;
 constexpr long epoll_pwait2_call = 441;  // on x86-64 and arm64; glibc has no wrapper before 2.35
 
 // Waits for events until deadline_us; INT64_MAX waits indefinitely, a deadline up to now_us does not wait.
 int wait_for_events(int epoll, epoll_event* events, int64_t deadline_us, int64_t now_us) {
-  if (deadline_us <= now_us) return epoll_wait(epoll, events, events_at_once, 0);
-  if (deadline_us == INT64_MAX) return epoll_wait(epoll, events, events_at_once, -1);
+  if (deadline_us <= now_us) return epoll_wait(epoll, events, max_events_per_poll, 0);
+  if (deadline_us == INT64_MAX) return epoll_wait(epoll, events, max_events_per_poll, -1);
   const int64_t wait_us = deadline_us - now_us;
   static std::atomic<bool> has_pwait2{true};
   if (has_pwait2.load(std::memory_order_relaxed)) {
     const timespec timeout{.tv_sec = wait_us / 1'000'000, .tv_nsec = wait_us % 1'000'000 * 1000};
     const auto count =
-        static_cast<int>(syscall(epoll_pwait2_call, epoll, events, events_at_once, &timeout, nullptr, 0));
+        static_cast<int>(syscall(epoll_pwait2_call, epoll, events, max_events_per_poll, &timeout, nullptr, 0));
     if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return count;
     has_pwait2 = false;  // kernel before 5.11, or a sandbox without this call
   }
-  return epoll_wait(epoll, events, events_at_once,
+  return epoll_wait(epoll, events, max_events_per_poll,
                     static_cast<int>(std::min<int64_t>((wait_us + 999) / 1000, 1 << 30)));
 }
 
@@ -43,28 +43,30 @@ void record_events(const epoll_event* events, int count) {
 }  // namespace
 
 // Level-triggered, because one call may not drain all events of an attached shard.
-bool EventLoop::add_guest(EventShard& guest) {
-  epoll_event event{.events = EPOLLIN, .data = {.ptr = static_cast<Pollable*>(&guests_.emplace_back(guest))}};
-  if (epoll_ctl(home_.epoll_.get(), EPOLL_CTL_ADD, guest.epoll_.get(), &event) != 0) {
-    guests_.pop_back();
+bool EventLoop::attach(EventShard& shard) {
+  epoll_event event{.events = EPOLLIN, .data = {.ptr = static_cast<Pollable*>(&attached_.emplace_back(shard))}};
+  if (epoll_ctl(primary_.epoll_.get(), EPOLL_CTL_ADD, shard.epoll_.get(), &event) != 0) {
+    attached_.pop_back();
     return false;
   }
-  shards_.push_back(&guest);
+  shards_.push_back(&shard);
   return true;
 }
 
-void EventLoop::remove_guest(EventShard& guest) {
-  home_.forget(guest.epoll_.get());
-  std::erase(shards_, &guest);
-  guests_.remove_if([&guest](const Guest& one) { return &one.shard == &guest; });
+void EventLoop::detach(EventShard& shard) {
+  primary_.unwatch(shard.epoll_.get());
+  std::erase(shards_, &shard);
+  attached_.remove_if([&shard](const AttachedShard& attached) { return &attached.shard == &shard; });
 }
 
-void EventLoop::Guest::on_events(uint32_t) {
-  [[clang::uninitialized]] epoll_event events[events_at_once];
-  record_events(events, epoll_wait(shard.epoll_.get(), events, events_at_once, 0));
+void EventLoop::AttachedShard::on_events(uint32_t) {
+  [[clang::uninitialized]] epoll_event events[max_events_per_poll];
+  record_events(events, epoll_wait(shard.epoll_.get(), events, max_events_per_poll, 0));
 }
 
-bool EventLoop::is_stopped() const { return home_.stopping_ && home_.ready_.empty() && !home_.has_posted_.load(); }
+bool EventLoop::is_stopped() const {
+  return primary_.stopping_ && primary_.ready_.empty() && !primary_.has_posted_.load();
+}
 
 int64_t EventLoop::busy_us(int64_t now_us) const {
   const int64_t busy_us = busy_us_.load(std::memory_order_relaxed);
@@ -81,7 +83,7 @@ void EventLoop::run_turn(int64_t deadline_us) {
     shard->run_timers();
   }
   for (int round = 0; round < max_rounds_per_turn; ++round)
-    if (!run_round() || home_.is_turn_over(EventShard::send_turn_us)) break;
+    if (!run_round() || primary_.is_turn_over(EventShard::send_turn_us)) break;
   now_us_ = monotonic_us();
   busy_us_.store(busy_before_us + now_us_ - started_us, std::memory_order_relaxed);
   if (now_us_ - started_us >= long_turn_us) [[unlikely]]
@@ -91,14 +93,14 @@ void EventLoop::run_turn(int64_t deadline_us) {
 // Jobs posted during a round run in the next round, regardless of shard order. All appends of a request therefore
 // happen in the same round, and the fetches that they wake see all of them. Returns false if there was no work.
 bool EventLoop::run_round() {
-  for (EventShard* shard : shards_) shard->take_posted();
-  bool has_worked = false;
+  for (EventShard* shard : shards_) shard->drain_posted();
+  bool did_work = false;
   for (EventShard* shard : shards_) {
     if (shard->ready_.empty()) continue;
     shard->run_batch();
-    has_worked = true;
+    did_work = true;
   }
-  return has_worked;
+  return did_work;
 }
 
 void EventLoop::wait(int64_t deadline_us) {
@@ -110,18 +112,18 @@ void EventLoop::wait(int64_t deadline_us) {
     }
     deadline_us = std::min(deadline_us, shard->timers_.next_deadline_us());
   }
-  [[clang::uninitialized]] epoll_event events[events_at_once];
-  const int count = wait_for_events(home_.epoll_.get(), events, deadline_us, monotonic_us());
+  [[clang::uninitialized]] epoll_event events[max_events_per_poll];
+  const int count = wait_for_events(primary_.epoll_.get(), events, deadline_us, monotonic_us());
   for (EventShard* shard : shards_) shard->asleep_.store(false, std::memory_order_relaxed);
   record_events(events, count);
 }
 
-void EventLoop::report_long_turn(int64_t took_us) {
+void EventLoop::report_long_turn(int64_t duration_us) {
   ++long_turns_;
-  if (now_us_ < next_complaint_us_) return;
-  next_complaint_us_ = now_us_ + complaint_interval_us;
-  log_warning("an event loop turn on shard {} took {} ms; {} turns so far took over {} ms", home_.index(),
-              took_us / 1000, long_turns_, long_turn_us / 1000);
+  if (now_us_ < next_warning_us_) return;
+  next_warning_us_ = now_us_ + warning_interval_us;
+  log_warning("an event loop turn on shard {} took {} ms; {} turns so far took over {} ms", primary_.index(),
+              duration_us / 1000, long_turns_, long_turn_us / 1000);
 }
 
 }  // namespace moldau::runtime::real

@@ -18,11 +18,11 @@ namespace moldau::runtime::real {
 
 class EventLoop {
  public:
-  explicit EventLoop(EventShard& home) : home_(home), shards_{&home} {}
+  explicit EventLoop(EventShard& primary) : primary_(primary), shards_{&primary} {}
 
   // No other loop may be running the shard. Returns false if epoll_ctl fails.
-  [[nodiscard]] bool add_guest(EventShard& guest);
-  void remove_guest(EventShard& guest);
+  [[nodiscard]] bool attach(EventShard& shard);
+  void detach(EventShard& shard);
 
   // Waits until there is work, but not beyond `deadline_us`, and runs a turn.
   void run_turn(int64_t deadline_us = INT64_MAX);
@@ -34,23 +34,23 @@ class EventLoop {
   [[nodiscard]] int64_t busy_us(int64_t now_us) const;
 
  private:
-  struct Guest final : Pollable {
-    explicit Guest(EventShard& of) : shard(of) {}
+  struct AttachedShard final : Pollable {
+    explicit AttachedShard(EventShard& attached) : shard(attached) {}
     void on_events(uint32_t events) override;
     EventShard& shard;
   };
 
   void wait(int64_t deadline_us);
   [[nodiscard]] bool run_round();
-  void report_long_turn(int64_t took_us);
+  void report_long_turn(int64_t duration_us);
 
-  EventShard& home_;
+  EventShard& primary_;
   std::vector<EventShard*> shards_;  // `primary_` and the attached shards
-  std::list<Guest> guests_;
+  std::list<AttachedShard> attached_;
   int64_t now_us_ = monotonic_us();
   // Between turns: the total busy time. During a turn: that total minus the turn's start time, which is negative.
   std::atomic<int64_t> busy_us_{0};
-  int64_t next_complaint_us_ = 0;
+  int64_t next_warning_us_ = 0;
   uint64_t long_turns_ = 0;
 };
 

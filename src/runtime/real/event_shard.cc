@@ -52,22 +52,22 @@ bool EventShard::watch(int descriptor, uint32_t events, Pollable& pollable) {
   return epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, descriptor, &event) == 0;
 }
 
-void EventShard::forget(int descriptor) { epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, descriptor, nullptr); }
+void EventShard::unwatch(int descriptor) { epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, descriptor, nullptr); }
 
 MutableByteView EventShard::scratch() {
   if (!scratch_) scratch_ = std::make_unique_for_overwrite<std::byte[]>(scratch_size_bytes);
   return {scratch_.get(), scratch_size_bytes};
 }
 
-void EventShard::take_posted() {
+void EventShard::drain_posted() {
   if (!has_posted_.load(std::memory_order_acquire)) return;
   {
     const std::lock_guard lock(posted_mutex_);
-    taken_.swap(posted_);
+    drained_.swap(posted_);
     has_posted_.store(false, std::memory_order_relaxed);
   }
-  for (Job& job : taken_) ready_.push_back({nullptr, std::move(job)});
-  taken_.clear();
+  for (Job& job : drained_) ready_.push_back({nullptr, std::move(job)});
+  drained_.clear();
 }
 
 void EventShard::run_timers() {
@@ -82,8 +82,8 @@ void EventShard::run_batch() {
   set_current(this);
   running_.swap(ready_);
   for (Ready& item : running_) {
-    if (item.waiting) {
-      item.waiting.resume();
+    if (item.coroutine) {
+      item.coroutine.resume();
     } else {
       item.job();
       item.job = nullptr;

@@ -34,7 +34,7 @@ class EventShard final : public Shard {
   explicit EventShard(int index);
 
   void post(Job job) override;
-  void resume_soon(std::coroutine_handle<> waiting) override { ready_.push_back({waiting, {}}); }
+  void resume_soon(std::coroutine_handle<> coroutine) override { ready_.push_back({coroutine, {}}); }
   [[nodiscard]] int64_t now_us() const override { return now_us_; }
   [[nodiscard]] int64_t read_clock_us() const override;
   TimerId call_at(int64_t deadline_us, Job job) override { return timers_.add(deadline_us, std::move(job)); }
@@ -46,10 +46,10 @@ class EventShard final : public Shard {
   // Registers a descriptor, edge-triggered, until it is closed or unwatch() is called. Returns false and sets errno on
   // error.
   [[nodiscard]] bool watch(int descriptor, uint32_t events, Pollable& pollable);
-  void forget(int descriptor);
+  void unwatch(int descriptor);
 
   // Whether this turn has used up its time slice.
-  [[nodiscard]] bool is_turn_over(int64_t share_us = turn_us) const { return read_clock_us() - now_us_ >= share_us; }
+  [[nodiscard]] bool is_turn_over(int64_t slice_us = turn_us) const { return read_clock_us() - now_us_ >= slice_us; }
   static constexpr int64_t turn_us = 1000;
   // Bounds long sends, which would otherwise continue as long as the peer keeps reading, and the interval between
   // polls. A new event waits at most slightly longer than this.
@@ -63,11 +63,11 @@ class EventShard final : public Shard {
   friend class EventLoop;
 
   struct Ready {
-    std::coroutine_handle<> waiting;  // if null, run `job`
+    std::coroutine_handle<> coroutine;  // if null, run `job`
     Job job;
   };
 
-  void take_posted();
+  void drain_posted();
   void run_timers();
   void run_batch();
 
@@ -85,7 +85,7 @@ class EventShard final : public Shard {
   std::vector<Job> posted_;  // guarded by posted_mutex_
   std::atomic<bool> has_posted_{false};
   std::atomic<bool> asleep_{false};
-  alignas(64) std::vector<Job> taken_;
+  alignas(64) std::vector<Job> drained_;
 };
 
 // CLOCK_MONOTONIC in microseconds.

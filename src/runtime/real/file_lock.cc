@@ -38,22 +38,23 @@ class RecordLock final : public FileLock {
 }  // namespace
 
 io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path) {
-  const auto failed = [&](int number) { return fail(IoError{number, "lock", path}); };
+  const auto lock_error = [&](int error_number) { return fail(IoError{error_number, "lock", path}); };
   const std::lock_guard guard(locked_mutex);
   struct stat status{};
   // Check by path first: opening and closing a file that this process has locked would release the lock.
   if (stat(path.c_str(), &status) == 0 && locked_files().contains({status.st_dev, status.st_ino}))
-    return failed(EWOULDBLOCK);
+    return lock_error(EWOULDBLOCK);
   Descriptor descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
-  if (!descriptor.valid() || fstat(descriptor.get(), &status) != 0) return failed(errno);
-  struct flock whole{};
-  whole.l_type = F_WRLCK;
-  whole.l_whence = SEEK_SET;
-  if (fcntl(descriptor.get(), F_SETLK, &whole) != 0) return failed(errno == EACCES ? EWOULDBLOCK : errno);
+  if (!descriptor.valid() || fstat(descriptor.get(), &status) != 0) return lock_error(errno);
+  struct flock whole_file{};
+  whole_file.l_type = F_WRLCK;
+  whole_file.l_whence = SEEK_SET;
+  if (fcntl(descriptor.get(), F_SETLK, &whole_file) != 0) return lock_error(errno == EACCES ? EWOULDBLOCK : errno);
   // The previous holder may have unlinked the file, in which case the next process would lock a different inode.
-  struct stat named{};
-  if (stat(path.c_str(), &named) != 0 || named.st_ino != status.st_ino || named.st_dev != status.st_dev)
-    return failed(EWOULDBLOCK);
+  struct stat path_status{};
+  if (stat(path.c_str(), &path_status) != 0 || path_status.st_ino != status.st_ino ||
+      path_status.st_dev != status.st_dev)
+    return lock_error(EWOULDBLOCK);
   const FileId id{status.st_dev, status.st_ino};
   locked_files().insert(id);
   return std::make_unique<RecordLock>(std::move(descriptor), id);

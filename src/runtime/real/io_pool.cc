@@ -5,7 +5,7 @@
 namespace moldau::runtime::real {
 
 IoPool::IoPool(int io_threads, int compute_threads)
-    : threads_limit_(std::max(io_threads, 1) + compute_threads),
+    : max_threads_(std::max(io_threads, 1) + compute_threads),
       lanes_{{{.max_running = std::max(io_threads, 1)},
               {.max_running = std::max(io_threads - 1, 1)},
               {.max_running = compute_threads}}} {}
@@ -27,10 +27,10 @@ IoPool::Work* IoPool::Queue::pop() {
   return work;
 }
 
-int IoPool::wanted_threads() const {
-  int wanted = 0;
-  for (const Queue& lane : lanes_) wanted += std::min(lane.running + lane.queued, lane.max_running);
-  return std::min(wanted, threads_limit_);
+int IoPool::target_thread_count() const {
+  int count = 0;
+  for (const Queue& lane : lanes_) count += std::min(lane.running + lane.queued, lane.max_running);
+  return std::min(count, max_threads_);
 }
 
 void IoPool::submit(Work& work, Lane lane) {
@@ -38,7 +38,7 @@ void IoPool::submit(Work& work, Lane lane) {
     const std::lock_guard lock(mutex_);
     MOLDAU_ASSERT_MSG(!stopping_, "work submitted to the I/O threads after the main task ended");
     lanes_[static_cast<size_t>(lane)].push(work);
-    if (std::ssize(threads_) < wanted_threads()) threads_.emplace_back([this] { serve(); });
+    if (std::ssize(threads_) < target_thread_count()) threads_.emplace_back([this] { worker_loop(); });
     if (idle_ == 0) return;
   }
   ready_.notify_one();  // after unlocking, so that the woken thread does not block on the mutex
@@ -54,11 +54,11 @@ void IoPool::stop() {
   threads_.clear();
 }
 
-void IoPool::serve() {
+void IoPool::worker_loop() {
   std::unique_lock lock(mutex_);
   while (true) {
-    const auto lane =
-        std::ranges::find_if(lanes_, [](const Queue& one) { return one.queued > 0 && one.running < one.max_running; });
+    const auto lane = std::ranges::find_if(
+        lanes_, [](const Queue& queue) { return queue.queued > 0 && queue.running < queue.max_running; });
     if (lane != lanes_.end()) {
       Work* work = lane->pop();
       ++lane->running;

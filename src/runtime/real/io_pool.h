@@ -46,10 +46,10 @@ class IoPool {
     void push(Work& work);
     Work* pop();
   };
-  void serve();
-  [[nodiscard]] int wanted_threads() const;
+  void worker_loop();
+  [[nodiscard]] int target_thread_count() const;
 
-  const int threads_limit_;
+  const int max_threads_;
   std::mutex mutex_;
   std::condition_variable ready_;
   std::array<Queue, 3> lanes_;  // indexed by Lane, in priority order
@@ -67,14 +67,14 @@ auto on_io_thread(IoPool& pool, Lane lane, F f) {
     Lane lane;
     F f;
     Stored value{};
-    Shard* home = nullptr;
+    Shard* caller_shard = nullptr;
     std::coroutine_handle<> caller;
 
     Awaiter(IoPool& p, Lane l, F&& function) : pool(p), lane(l), f(std::move(function)) {}
     [[nodiscard]] bool await_ready() const { return false; }
-    void await_suspend(std::coroutine_handle<> waiting) {
-      caller = waiting;
-      home = &Shard::current();
+    void await_suspend(std::coroutine_handle<> coroutine) {
+      caller = coroutine;
+      caller_shard = &Shard::current();
       run = [](IoPool::Work& work) {
         auto& self = static_cast<Awaiter&>(work);
         if constexpr (std::is_void_v<T>)
@@ -82,7 +82,7 @@ auto on_io_thread(IoPool& pool, Lane lane, F f) {
         else
           self.value.emplace(self.f());
         // Once posted, the coroutine may resume and destroy the frame that holds this awaiter.
-        self.home->post([resumed = self.caller] { resumed.resume(); });
+        self.caller_shard->post([handle = self.caller] { handle.resume(); });
       };
       pool.submit(*this, lane);
     }

@@ -46,20 +46,20 @@ AlarmLevel MemoryAlarm::level_of(size_t bytes) const {
 }
 
 AlarmLevel MemoryAlarm::level() {
-  const int64_t began_us = monotonic_us();
-  if (began_us < next_check_us_) return level_;
-  const std::unique_lock lock(measuring_, std::try_to_lock);
+  const int64_t start_us = monotonic_us();
+  if (start_us < next_check_us_) return level_;
+  const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock) return level_;
-  next_check_us_ = began_us + 10'000;
+  next_check_us_ = start_us + 10'000;
   const size_t resident = resident_bytes();
   AlarmLevel level = level_of(resident);
   if (level != AlarmLevel::none) {
     // Spend at most 5% of one thread's time measuring, unless the process is growing quickly.
     const bool has_grown = resident - std::min(resident, measured_at_resident_bytes_) > thresholds_bytes_[0] / 32;
-    if (began_us < next_measurement_us_ && !has_grown) return level_;
+    if (start_us < next_measurement_us_ && !has_grown) return level_;
     level = std::min(level, level_of(used_bytes(resident, thresholds_bytes_[0] / 4)));
     measured_at_resident_bytes_ = resident_bytes();
-    next_measurement_us_ = began_us + std::min<int64_t>((monotonic_us() - began_us) * 20, 5'000'000);
+    next_measurement_us_ = start_us + std::min<int64_t>((monotonic_us() - start_us) * 20, 5'000'000);
   }
   if (level_.exchange(level) == level) return level;
   if (level == AlarmLevel::none)

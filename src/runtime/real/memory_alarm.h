@@ -26,7 +26,7 @@ class MemoryAlarm {
   const std::array<size_t, 3> thresholds_bytes_;
   std::atomic<int64_t> next_check_us_{0};
   std::atomic<AlarmLevel> level_{AlarmLevel::none};
-  std::mutex measuring_;  // guards the following
+  std::mutex mutex_;  // guards the following
   int64_t next_measurement_us_ = 0;
   size_t measured_at_resident_bytes_ = 0;
 };

@@ -38,19 +38,19 @@ class ShardThreads {
   struct LoadMeter {
     int64_t since_us = monotonic_us();
     int64_t busy_us = 0;
-    double take(const EventLoop& loop, int64_t now_us);
+    double sample(const EventLoop& loop, int64_t now_us);
   };
   struct alignas(64) Thread {
     explicit Thread(EventShard& shard) : loop(shard) {}
     EventLoop loop;
-    LoadMeter for_merging;  // guarded by `mutex_`
+    LoadMeter merge_meter;  // guarded by `mutex_`
   };
-  static constexpr size_t nobody = SIZE_MAX;
+  static constexpr size_t no_thread = SIZE_MAX;
 
-  [[nodiscard]] uint64_t hand_over(size_t index);
+  [[nodiscard]] uint64_t apply_assignment(size_t index);
   void merge(int64_t now_us);
-  void evict_guests(size_t index);
-  void announce();
+  void evict_attached_shards(size_t index);
+  void notify_threads();
 
   const std::vector<std::unique_ptr<EventShard>>& shards_;
   std::deque<Thread> threads_;

@@ -17,9 +17,9 @@ namespace moldau::runtime::real {
 namespace {
 
 // Below this size, copying through memory is cheaper than calling sendfile.
-constexpr uint64_t sendfile_from_bytes = 32 * 1024;
+constexpr uint64_t min_sendfile_bytes = 32 * 1024;
 // Limit for one sendfile call, so that a fast reader does not occupy the shard for a whole megabyte.
-constexpr uint64_t sendfile_at_once_bytes = 256 * 1024;
+constexpr uint64_t max_sendfile_bytes = 256 * 1024;
 constexpr size_t vectors_per_send = 64;
 
 bool is_range(const OutputPart& part) { return part.file != nullptr; }
@@ -48,9 +48,9 @@ std::unique_ptr<Socket> Socket::adopt(EventShard& shard, Descriptor descriptor, 
   const int yes = 1;
   setsockopt(descriptor.get(), IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
   setsockopt(descriptor.get(), SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof yes);
-  const int number = descriptor.get();
+  const int fd = descriptor.get();
   std::unique_ptr<Socket> socket(new Socket(shard, std::move(descriptor), std::move(peer)));
-  if (!shard.watch(number, EPOLLIN | EPOLLOUT | EPOLLRDHUP, *socket)) return nullptr;
+  if (!shard.watch(fd, EPOLLIN | EPOLLOUT | EPOLLRDHUP, *socket)) return nullptr;
   return socket;
 }
 
@@ -65,8 +65,8 @@ Socket::~Socket() {
   MOLDAU_ASSERT_MSG(!reader_ && !writer_, "a connection was destroyed while a task used it");
 }
 
-std::unexpected<IoError> Socket::error(int number, const char* operation) const {
-  return fail(IoError{number, operation, peer_.to_string()});
+std::unexpected<IoError> Socket::error(int error_number, const char* operation) const {
+  return fail(IoError{error_number, operation, peer_.to_string()});
 }
 
 void Socket::close() {
@@ -78,8 +78,8 @@ void Socket::close() {
 }
 
 void Socket::on_events(uint32_t events) {
-  if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) ended_ = true;
-  if (ended_ || (events & EPOLLIN) != 0) {
+  if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) peer_closed_ = true;
+  if (peer_closed_ || (events & EPOLLIN) != 0) {
     readable_ = true;
     wake(reader_);
   }
@@ -89,38 +89,38 @@ void Socket::on_events(uint32_t events) {
   }
 }
 
-ssize_t Socket::receive(MutableByteView into) {
+ssize_t Socket::receive(MutableByteView buffer) {
   while (true) {
-    const ssize_t n = recv(descriptor_.get(), into.data(), into.size(), 0);
+    const ssize_t n = recv(descriptor_.get(), buffer.data(), buffer.size(), 0);
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) {
-      if (errno == EAGAIN) readable_ = ended_;
+      if (errno == EAGAIN) readable_ = peer_closed_;
       return -errno;
     }
     // A short read has drained the socket, and new data will trigger a new edge. EOF will not, if it arrived together
     // with this data.
-    if (static_cast<size_t>(n) < into.size()) readable_ = ended_;
+    if (static_cast<size_t>(n) < buffer.size()) readable_ = peer_closed_;
     return n;
   }
 }
 
-task<io_result<size_t>> Socket::read(MutableByteView into) {
-  MOLDAU_ASSERT_MSG(!into.empty(), "a read into an empty buffer could not report the end of the stream");
+task<io_result<size_t>> Socket::read(MutableByteView buffer) {
+  MOLDAU_ASSERT_MSG(!buffer.empty(), "a read into an empty buffer could not report the end of the stream");
   if (closed_) return ready(io_result<size_t>(error(ECANCELED, "read from")));
   if (readable_ && !shard_.is_turn_over()) {
-    const ssize_t n = receive(into);
+    const ssize_t n = receive(buffer);
     if (n >= 0) return ready(io_result<size_t>(static_cast<size_t>(n)));
     if (n != -EAGAIN) return ready(io_result<size_t>(error(static_cast<int>(-n), "read from")));
   }
-  return read_later(into);
+  return read_slow(buffer);
 }
 
-task<io_result<size_t>> Socket::read_later(MutableByteView into) {
+task<io_result<size_t>> Socket::read_slow(MutableByteView buffer) {
   if (readable_) co_await yield();
   while (true) {
     if (!readable_ && !closed_) co_await wait(reader_);
     if (closed_) co_return error(ECANCELED, "read from");
-    const ssize_t n = receive(into);
+    const ssize_t n = receive(buffer);
     if (n >= 0) co_return static_cast<size_t>(n);
     if (n != -EAGAIN) co_return error(static_cast<int>(-n), "read from");
     readable_ = false;
@@ -135,43 +135,43 @@ task<io_result<>> Socket::write(std::span<const OutputPart> parts) {
     const Step step = send_some(cursor);
     if (step == Step::failed) return ready(io_result<>(error(error_, "write to")));
     if (cursor.done()) break;
-    if (step != Step::sent || shard_.is_turn_over(EventShard::send_turn_us)) return write_later(cursor, step);
+    if (step != Step::sent || shard_.is_turn_over(EventShard::send_turn_us)) return write_slow(cursor, step);
   }
   return ready(io_result<>{});
 }
 
-task<io_result<>> Socket::write_later(Cursor cursor, Step why) {
+task<io_result<>> Socket::write_slow(Cursor cursor, Step step) {
   while (!cursor.done()) {
-    if (why == Step::sent) {
+    if (step == Step::sent) {
       if (shard_.is_turn_over(EventShard::send_turn_us)) co_await yield();
-    } else if (why == Step::full) {
+    } else if (step == Step::full) {
       if (!writable_) co_await wait(writer_);
-    } else if (why == Step::cold) {
+    } else if (step == Step::cold) {
       // Only this connection waits for the disk; then it sends the range from the page cache.
       const OutputPart& part = cursor.parts[cursor.part];
-      const uint64_t size = std::min(part.file_size_bytes - cursor.offset, sendfile_at_once_bytes);
-      co_await disk_file(part).bring_into_cache(part.file_position + cursor.offset, size);
-      cursor.may_wait = true;
+      const uint64_t size = std::min(part.file_size_bytes - cursor.offset, max_sendfile_bytes);
+      co_await disk_file(part).prefetch(part.file_position + cursor.offset, size);
+      cursor.may_block = true;
     }
     if (closed_) co_return error(ECANCELED, "write to");
-    why = send_some(cursor);
-    if (why == Step::failed) co_return error(error_, "write to");
+    step = send_some(cursor);
+    if (step == Step::failed) co_return error(error_, "write to");
   }
   co_return io_result<>{};
 }
 
-Socket::Step Socket::send_failed(int number) {
-  if (number == EAGAIN) {
+Socket::Step Socket::send_failed(int error_number) {
+  if (error_number == EAGAIN) {
     writable_ = false;
     return Step::full;
   }
-  error_ = number;
+  error_ = error_number;
   return Step::failed;
 }
 
 Socket::Step Socket::send_some(Cursor& cursor) {
   const OutputPart& part = cursor.parts[cursor.part];
-  return is_range(part) && part.file_size_bytes >= sendfile_from_bytes ? send_range(cursor) : send_gathered(cursor);
+  return is_range(part) && part.file_size_bytes >= min_sendfile_bytes ? send_range(cursor) : send_gathered(cursor);
 }
 
 // Sends bytes and small file ranges, from the cursor up to the next large range, in one call.
@@ -185,7 +185,7 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
     const OutputPart& part = cursor.parts[i];
     const uint64_t size = size_of(part) - offset;
     if (size == 0) continue;
-    if (count == vectors_per_send || (is_range(part) && part.file_size_bytes >= sendfile_from_bytes)) {
+    if (count == vectors_per_send || (is_range(part) && part.file_size_bytes >= min_sendfile_bytes)) {
       flags |= MSG_MORE;
       break;
     }
@@ -198,13 +198,13 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
       flags |= MSG_MORE;
       break;
     }
-    const MutableByteView into = scratch.first(size);
+    const MutableByteView buffer = scratch.first(size);
     const uint64_t position = part.file_position + offset;
-    ssize_t n = disk_file(part).read_cached(position, into);
-    if (n != static_cast<ssize_t>(size) && cursor.may_wait && i == cursor.part)
-      n = pread_fully(part.file->native_handle(), position, into);
+    ssize_t n = disk_file(part).read_cached(position, buffer);
+    if (n != static_cast<ssize_t>(size) && cursor.may_block && i == cursor.part)
+      n = pread_fully(part.file->native_handle(), position, buffer);
     if (n == static_cast<ssize_t>(size)) {
-      vectors[count++] = {into.data(), into.size()};
+      vectors[count++] = {buffer.data(), buffer.size()};
       scratch = scratch.subspan(size);
       continue;
     }
@@ -212,7 +212,7 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
       flags |= MSG_MORE;
       break;
     }
-    if (!cursor.may_wait) return Step::cold;
+    if (!cursor.may_block) return Step::cold;
     return send_failed(n < 0 ? static_cast<int>(-n) : EPROTO);
   }
   msghdr message{};
@@ -225,22 +225,22 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
   while (sent < 0 && errno == EINTR);
   if (sent < 0) return send_failed(errno);
   cursor.advance(static_cast<uint64_t>(sent));
-  cursor.may_wait = false;
+  cursor.may_block = false;
   return Step::sent;
 }
 
 Socket::Step Socket::send_range(Cursor& cursor) {
   const OutputPart& part = cursor.parts[cursor.part];
-  const uint64_t size = std::min(part.file_size_bytes - cursor.offset, sendfile_at_once_bytes);
+  const uint64_t size = std::min(part.file_size_bytes - cursor.offset, max_sendfile_bytes);
   off_t position = static_cast<off_t>(part.file_position + cursor.offset);
-  if (!cursor.may_wait && !disk_file(part).is_cached(static_cast<uint64_t>(position), size)) return Step::cold;
+  if (!cursor.may_block && !disk_file(part).is_cached(static_cast<uint64_t>(position), size)) return Step::cold;
   ssize_t sent = 0;
   do sent = sendfile(descriptor_.get(), part.file->native_handle(), &position, size);
   while (sent < 0 && errno == EINTR);
   if (sent < 0) return send_failed(errno);
   if (sent == 0) return send_failed(EPROTO);  // the file ends inside the range
   cursor.advance(static_cast<uint64_t>(sent));
-  cursor.may_wait = false;
+  cursor.may_block = false;
   return Step::sent;
 }
 

@@ -14,7 +14,7 @@ class Socket final : public Connection, private Pollable {
   static std::unique_ptr<Socket> adopt(EventShard& shard, Descriptor descriptor, Address peer);
   ~Socket() override;
 
-  task<io_result<size_t>> read(MutableByteView into) override;
+  task<io_result<size_t>> read(MutableByteView buffer) override;
   task<io_result<>> write(std::span<const OutputPart> parts) override;
   void close() override;
   [[nodiscard]] const Address& peer() const override { return peer_; }
@@ -25,8 +25,9 @@ class Socket final : public Connection, private Pollable {
   struct Cursor {
     std::span<const OutputPart> parts;
     size_t part = 0;
-    uint64_t offset = 0;    // within the part
-    bool may_wait = false;  // the bytes at the cursor were just read into the page cache: send them even if that blocks
+    uint64_t offset = 0;  // within the part
+    bool may_block =
+        false;  // the bytes at the cursor were just read into the page cache: send them even if that blocks
     [[nodiscard]] bool done() const { return part == parts.size(); }
     void skip_empty();
     void advance(uint64_t sent_bytes);
@@ -36,14 +37,14 @@ class Socket final : public Connection, private Pollable {
   Socket(EventShard& shard, Descriptor descriptor, Address peer);
   void on_events(uint32_t events) override;
   // Calls recv. Returns the number of bytes or a negative errno.
-  ssize_t receive(MutableByteView into);
-  task<io_result<size_t>> read_later(MutableByteView into);
-  task<io_result<>> write_later(Cursor cursor, Step why);
+  ssize_t receive(MutableByteView buffer);
+  task<io_result<size_t>> read_slow(MutableByteView buffer);
+  task<io_result<>> write_slow(Cursor cursor, Step step);
   Step send_some(Cursor& cursor);
   Step send_gathered(Cursor& cursor);
   Step send_range(Cursor& cursor);
-  Step send_failed(int number);
-  [[nodiscard]] std::unexpected<IoError> error(int number, const char* operation) const;
+  Step send_failed(int error_number);
+  [[nodiscard]] std::unexpected<IoError> error(int error_number, const char* operation) const;
 
   auto wait(std::coroutine_handle<>& waiter) {
     struct Awaiter {
@@ -63,8 +64,8 @@ class Socket final : public Connection, private Pollable {
 
   EventShard& shard_;
   Descriptor descriptor_;
-  bool readable_ = true;  // recv may return data
-  bool ended_ = false;    // closed or reset by the peer: no further events will come
+  bool readable_ = true;      // recv may return data
+  bool peer_closed_ = false;  // closed or reset by the peer: no further events will come
   bool writable_ = true;
   bool closed_ = false;
   int error_ = 0;  // errno of the current write

@@ -14,61 +14,61 @@ namespace moldau::runtime::real {
 namespace {
 
 // How long to stop accepting when the process has run out of file descriptors.
-constexpr int64_t pause_us = 100'000;
+constexpr int64_t accept_backoff_us = 100'000;
 // Connections accepted per turn, so that a burst does not occupy the shard.
-constexpr int accept_at_once = 64;
+constexpr int max_accepts_per_turn = 64;
 
 // Shared with all shards: the listener may be closed while connections are still being dispatched to them.
-struct Serving {
+struct SharedListenerState {
   Network::Serve serve;
   std::atomic<bool> closed{false};
 };
 
 class SocketListener final : public Listener, private Pollable {
  public:
-  SocketListener(EventShard& home, const std::vector<std::unique_ptr<EventShard>>& shards, Descriptor descriptor,
+  SocketListener(EventShard& shard, const std::vector<std::unique_ptr<EventShard>>& shards, Descriptor descriptor,
                  Network::Serve serve, Admission* admission)
-      : home_(home),
+      : shard_(shard),
         shards_(shards),
         admission_(admission),
         descriptor_(std::move(descriptor)),
         address_(local_address(descriptor_.get())),
-        serving_(std::make_shared<Serving>()),
-        next_(static_cast<size_t>(home.index())) {
-    serving_->serve = std::move(serve);
+        shared_(std::make_shared<SharedListenerState>()),
+        next_shard_(static_cast<size_t>(shard.index())) {
+    shared_->serve = std::move(serve);
   }
   ~SocketListener() override { close(); }
 
-  [[nodiscard]] bool start() { return home_.watch(descriptor_.get(), EPOLLIN, *this); }
+  [[nodiscard]] bool start() { return shard_.watch(descriptor_.get(), EPOLLIN, *this); }
   [[nodiscard]] Address address() const override { return address_; }
 
-  void look_again() override {
-    if (again_ != no_timer) home_.cancel(std::exchange(again_, no_timer));
-    accept_again_in(0);
+  void recheck_admission() override {
+    if (accept_timer_ != no_timer) shard_.cancel(std::exchange(accept_timer_, no_timer));
+    schedule_accept(0);
   }
 
   void close() override {
-    serving_->closed = true;
+    shared_->closed = true;
     descriptor_.reset();
-    if (again_ != no_timer) home_.cancel(std::exchange(again_, no_timer));
+    if (accept_timer_ != no_timer) shard_.cancel(std::exchange(accept_timer_, no_timer));
   }
 
  private:
   // Uses a timer rather than a posted job, because close() can cancel it.
-  void on_events(uint32_t) override { accept_again_in(0); }
+  void on_events(uint32_t) override { schedule_accept(0); }
 
-  void accept_again_in(int64_t wait_us) {
-    if (again_ != no_timer || !descriptor_.valid()) return;
-    again_ = home_.call_at(home_.now_us() + wait_us, [this] {
-      again_ = no_timer;
+  void schedule_accept(int64_t wait_us) {
+    if (accept_timer_ != no_timer || !descriptor_.valid()) return;
+    accept_timer_ = shard_.call_at(shard_.now_us() + wait_us, [this] {
+      accept_timer_ = no_timer;
       accept_some();
     });
   }
 
   void accept_some() {
-    for (int i = 0; i < accept_at_once; ++i) {
+    for (int i = 0; i < max_accepts_per_turn; ++i) {
       if (const int64_t wait_us = admission_ == nullptr ? 0 : admission_->wait_us(); wait_us > 0) {
-        if (wait_us != Admission::until_told) accept_again_in(wait_us);
+        if (wait_us != Admission::until_notified) schedule_accept(wait_us);
         return;
       }
       SocketAddress peer;
@@ -76,94 +76,93 @@ class SocketListener final : public Listener, private Pollable {
       Descriptor accepted(accept4(descriptor_.get(), reinterpret_cast<sockaddr*>(&peer.storage), &peer.size,
                                   SOCK_NONBLOCK | SOCK_CLOEXEC));
       if (accepted.valid()) {
-        take(std::move(accepted), to_address(peer));
+        dispatch(std::move(accepted), to_address(peer));
       } else if (errno == EAGAIN) {
         return;
       } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-        complain(errno);
-        accept_again_in(pause_us);
+        log_accept_error(errno);
+        schedule_accept(accept_backoff_us);
         return;
       }  // other errors, such as ECONNABORTED, affect only one connection
     }
-    accept_again_in(0);
+    schedule_accept(0);
   }
 
-  void take(Descriptor accepted, Address peer) {
+  void dispatch(Descriptor accepted, Address peer) {
     std::shared_ptr<void> ticket;
     if (admission_ != nullptr && (ticket = admission_->admit(peer)) == nullptr)
       return;  // rejected: closes the descriptor
-    EventShard& target = *shards_[next_++ % shards_.size()];
-    target.post([&target, serving = serving_, accepted = std::move(accepted), peer = std::move(peer),
+    EventShard& target = *shards_[next_shard_++ % shards_.size()];
+    target.post([&target, shared = shared_, accepted = std::move(accepted), peer = std::move(peer),
                  ticket = std::move(ticket)]() mutable {
-      if (serving->closed) return;
+      if (shared->closed) return;
       auto socket = Socket::adopt(target, std::move(accepted), std::move(peer));
       if (socket == nullptr) return;
       socket->ticket = std::move(ticket);
-      serving->serve(std::move(socket));
+      shared->serve(std::move(socket));
     });
   }
 
-  void complain(int number) {
-    if (home_.now_us() < next_complaint_us_) return;
-    next_complaint_us_ = home_.now_us() + 10'000'000;
+  void log_accept_error(int error_number) {
+    if (shard_.now_us() < next_warning_us_) return;
+    next_warning_us_ = shard_.now_us() + 10'000'000;
     log_warning("{}; new connections must wait until others are closed (raise the open file limit, ulimit -n)",
-                IoError{number, "accept on", address_.to_string()}.message());
+                IoError{error_number, "accept on", address_.to_string()}.message());
   }
 
-  EventShard& home_;
+  EventShard& shard_;
   const std::vector<std::unique_ptr<EventShard>>& shards_;
   Admission* admission_;
   Descriptor descriptor_;
   Address address_;
-  std::shared_ptr<Serving> serving_;
-  size_t next_;
-  TimerId again_ = no_timer;
-  int64_t next_complaint_us_ = 0;
+  std::shared_ptr<SharedListenerState> shared_;
+  size_t next_shard_;
+  TimerId accept_timer_ = no_timer;
+  int64_t next_warning_us_ = 0;
 };
 
 // Binds and listens. Returns the descriptor or a negative errno. Accepted connections inherit the buffer sizes; setting
 // the receive buffer later would not affect the window that the handshake negotiates.
-int open_listening(const SocketAddress& address, bool both_families, const ListenOptions& options) {
+int open_listening(const SocketAddress& address, bool dual_stack, const ListenOptions& options) {
   Descriptor descriptor(socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!descriptor.valid()) return -errno;
   const int yes = 1;
-  const int only_v6 = both_families ? 0 : 1;
+  const int only_v6 = dual_stack ? 0 : 1;
   setsockopt(descriptor.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
   if (address.family() == AF_INET6) setsockopt(descriptor.get(), IPPROTO_IPV6, IPV6_V6ONLY, &only_v6, sizeof only_v6);
-  if (options.send_buffer_bytes != ListenOptions::of_the_system)
+  if (options.send_buffer_bytes != ListenOptions::system_default)
     setsockopt(descriptor.get(), SOL_SOCKET, SO_SNDBUF, &options.send_buffer_bytes, sizeof options.send_buffer_bytes);
-  if (options.receive_buffer_bytes != ListenOptions::of_the_system)
+  if (options.receive_buffer_bytes != ListenOptions::system_default)
     setsockopt(descriptor.get(), SOL_SOCKET, SO_RCVBUF, &options.receive_buffer_bytes,
                sizeof options.receive_buffer_bytes);
   if (bind(descriptor.get(), address.get(), address.size) != 0) return -errno;
-  if (::listen(descriptor.get(), options.backlog == ListenOptions::of_the_system ? SOMAXCONN : options.backlog) != 0)
+  if (::listen(descriptor.get(), options.backlog == ListenOptions::system_default ? SOMAXCONN : options.backlog) != 0)
     return -errno;
   return descriptor.release();
 }
 
 // Listens on all interfaces: one socket for IPv6 and IPv4, or IPv4 alone if the machine has no IPv6.
-int open_on_every_interface(uint16_t port, const ListenOptions& options) {
-  const int both = open_listening(*parse_literal({"::", port}), true, options);
-  return both >= 0 || both == -EADDRINUSE ? both : open_listening(*parse_literal({"0.0.0.0", port}), false, options);
+int open_on_all_interfaces(uint16_t port, const ListenOptions& options) {
+  const int fd = open_listening(*parse_literal({"::", port}), true, options);
+  return fd >= 0 || fd == -EADDRINUSE ? fd : open_listening(*parse_literal({"0.0.0.0", port}), false, options);
 }
 
 }  // namespace
 
 io_result<std::unique_ptr<Listener>> SocketNetwork::listen(const Address& address, Serve serve,
                                                            const ListenOptions& options) {
-  auto& home = static_cast<EventShard&>(Shard::current());
-  int opened = -EADDRNOTAVAIL;
+  auto& shard = static_cast<EventShard&>(Shard::current());
+  int fd = -EADDRNOTAVAIL;
   if (address.host.empty()) {
-    opened = open_on_every_interface(address.port, options);
+    fd = open_on_all_interfaces(address.port, options);
   } else if (const auto literal = parse_literal(address)) {
-    opened = open_listening(*literal, false, options);
+    fd = open_listening(*literal, false, options);
   } else {
-    MOLDAU_TRY(const std::vector<SocketAddress> addresses, look_up(address));
-    for (size_t i = 0; i < addresses.size() && opened < 0; ++i) opened = open_listening(addresses[i], false, options);
+    MOLDAU_TRY(const std::vector<SocketAddress> addresses, resolve_address(address));
+    for (size_t i = 0; i < addresses.size() && fd < 0; ++i) fd = open_listening(addresses[i], false, options);
   }
-  if (opened < 0) return fail(IoError{-opened, "listen on", address.to_string()});
-  auto listener =
-      std::make_unique<SocketListener>(home, shards_, Descriptor(opened), std::move(serve), options.admission);
+  if (fd < 0) return fail(IoError{-fd, "listen on", address.to_string()});
+  auto listener = std::make_unique<SocketListener>(shard, shards_, Descriptor(fd), std::move(serve), options.admission);
   if (!listener->start()) return fail(IoError{errno, "listen on", address.to_string()});
   return listener;
 }

@@ -12,25 +12,25 @@ namespace moldau::runtime::real {
 namespace {
 
 // Waits until a pending connect has completed or failed, or until the deadline.
-class Connecting final : private Pollable {
+class ConnectWaiter final : private Pollable {
  public:
-  explicit Connecting(EventShard& shard) : shard_(shard) {}
+  explicit ConnectWaiter(EventShard& shard) : shard_(shard) {}
   [[nodiscard]] bool watch(int descriptor) { return shard_.watch(descriptor, EPOLLOUT, *this); }
 
   // Yields false if the deadline passed first.
   auto done(int64_t deadline_us) {
     struct Awaiter {
-      Connecting& self;
+      ConnectWaiter& self;
       int64_t deadline_us;
       [[nodiscard]] bool await_ready() const { return false; }
       void await_suspend(std::coroutine_handle<> caller) const {
         self.caller_ = caller;
-        self.timer_ = self.shard_.call_at(deadline_us, [connecting = &self] {
-          connecting->timer_ = no_timer;
-          std::exchange(connecting->caller_, {}).resume();
+        self.timer_ = self.shard_.call_at(deadline_us, [waiter = &self] {
+          waiter->timer_ = no_timer;
+          std::exchange(waiter->caller_, {}).resume();
         });
       }
-      [[nodiscard]] bool await_resume() const { return self.happened_; }
+      [[nodiscard]] bool await_resume() const { return self.completed_; }
     };
     return Awaiter{*this, deadline_us};
   }
@@ -38,7 +38,7 @@ class Connecting final : private Pollable {
  private:
   void on_events(uint32_t) override {
     if (!caller_) return;
-    happened_ = true;
+    completed_ = true;
     shard_.cancel(std::exchange(timer_, no_timer));
     shard_.resume_soon(std::exchange(caller_, {}));
   }
@@ -46,7 +46,7 @@ class Connecting final : private Pollable {
   EventShard& shard_;
   TimerId timer_ = no_timer;
   std::coroutine_handle<> caller_;
-  bool happened_ = false;
+  bool completed_ = false;
 };
 
 // Connects one socket. Returns 0 or an errno.
@@ -55,11 +55,11 @@ task<int> connect_one(EventShard& shard, const SocketAddress& address, int64_t d
   if (!descriptor.valid()) co_return errno;
   if (::connect(descriptor.get(), address.get(), address.size) == 0) co_return 0;
   if (errno != EINPROGRESS && errno != EINTR) co_return errno;
-  Connecting connecting(shard);
-  if (!connecting.watch(descriptor.get())) co_return errno;
-  const bool happened = co_await connecting.done(deadline_us);
-  shard.forget(descriptor.get());
-  if (!happened) co_return ETIMEDOUT;
+  ConnectWaiter waiter(shard);
+  if (!waiter.watch(descriptor.get())) co_return errno;
+  const bool completed = co_await waiter.done(deadline_us);
+  shard.unwatch(descriptor.get());
+  if (!completed) co_return ETIMEDOUT;
   int error = 0;
   socklen_t size = sizeof error;
   if (getsockopt(descriptor.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) co_return errno;
@@ -75,7 +75,7 @@ task<io_result<std::unique_ptr<Connection>>> SocketNetwork::connect(Address addr
   if (const auto literal = parse_literal(address)) {
     candidates.push_back(*literal);
   } else {
-    MOLDAU_CO_TRY(candidates, co_await on_io_thread(pool_, Lane::quick, [&] { return look_up(address); }));
+    MOLDAU_CO_TRY(candidates, co_await on_io_thread(pool_, Lane::quick, [&] { return resolve_address(address); }));
   }
   int error = ETIMEDOUT;
   for (const SocketAddress& candidate : candidates) {
@@ -93,9 +93,9 @@ task<io_result<std::unique_ptr<Connection>>> SocketNetwork::connect(Address addr
 task<io_result<std::vector<std::string>>> SocketNetwork::resolve_host(std::string host) {
   const Address address{std::move(host), 0};
   if (address.host.empty() || parse_literal(address)) co_return std::vector{address.host};
-  MOLDAU_CO_TRY(const auto found, co_await on_io_thread(pool_, Lane::quick, [&] { return look_up(address); }));
+  MOLDAU_CO_TRY(const auto found, co_await on_io_thread(pool_, Lane::quick, [&] { return resolve_address(address); }));
   std::vector<std::string> hosts;
-  for (const SocketAddress& each : found) hosts.push_back(to_address(each).host);
+  for (const SocketAddress& resolved : found) hosts.push_back(to_address(resolved).host);
   co_return hosts;
 }
 

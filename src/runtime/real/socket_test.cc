@@ -21,19 +21,19 @@ using ConnectionPtr = std::unique_ptr<Connection>;
 const Address any_port{"127.0.0.1", 0};
 
 // A listener that stores the connections it accepts.
-struct Accepted {
+struct TestListener {
   std::vector<ConnectionPtr> connections;
-  Signal came;
+  Signal on_accept;
   std::unique_ptr<Listener> listener;
 
-  explicit Accepted(Environment& environment) {
+  explicit TestListener(Environment& environment) {
     listener = *environment.network().listen(any_port, [this](ConnectionPtr connection) {
       connections.push_back(std::move(connection));
-      came.notify_all();
+      on_accept.notify_all();
     });
   }
   task<ConnectionPtr> next() {
-    while (connections.empty()) co_await came.wait();
+    while (connections.empty()) co_await on_accept.wait();
     ConnectionPtr first = std::move(connections.front());
     connections.erase(connections.begin());
     co_return first;
@@ -45,7 +45,7 @@ struct Pair {
   ConnectionPtr server;
 };
 task<Pair> connect_pair(Environment& environment) {
-  Accepted accepted(environment);
+  TestListener accepted(environment);
   auto client = co_await environment.network().connect(accepted.listener->address(), 5000);
   EXPECT_TRUE(client);
   co_return Pair{std::move(*client), co_await accepted.next()};
@@ -85,8 +85,8 @@ TEST(Socket, transfers_bytes_both_ways_and_reports_eof) {
     co_await write_text(*pair.server, "pong", outcome);
     pair.server->close();
     EXPECT_EQ(co_await read_exactly(*pair.client, 10), "pong");
-    std::byte one[1];
-    EXPECT_EQ(*co_await pair.client->read(one), 0u);
+    std::byte single_byte[1];
+    EXPECT_EQ(*co_await pair.client->read(single_byte), 0u);
   });
 }
 
@@ -109,8 +109,8 @@ TEST(Socket, sends_bytes_and_file_ranges_small_and_large_in_order) {
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     const FilePtr file = *co_await environment.files().open(directory / "log", OpenMode::create);
     const std::string contents = pattern(3u << 20);
-    const ByteView whole[] = {as_bytes(contents)};
-    EXPECT_TRUE(co_await file->write_at(0, whole));
+    const ByteView file_parts[] = {as_bytes(contents)};
+    EXPECT_TRUE(co_await file->write_at(0, file_parts));
     Pair pair = co_await connect_pair(environment);
     const std::vector<OutputPart> parts = {{.bytes = as_bytes("head")},
                                            {.file = file, .file_position = 10, .file_size_bytes = 1000},
@@ -133,8 +133,8 @@ TEST(Socket, sends_bytes_and_file_ranges_small_and_large_in_order) {
         result = co_await connection.write(output);
       };
       scope.spawn(send(*pair.server, parts, outcome));
-      const std::string got = co_await read_exactly(*pair.client, expected.size());
-      EXPECT_TRUE(got == expected);
+      const std::string received = co_await read_exactly(*pair.client, expected.size());
+      EXPECT_TRUE(received == expected);
       co_await scope.join();
       EXPECT_TRUE(outcome);
     }
@@ -146,11 +146,11 @@ TEST(Socket, a_file_shorter_than_its_range_is_an_error) {
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     const FilePtr file = *co_await environment.files().open(directory / "log", OpenMode::create);
     const std::string contents = pattern(50'000);
-    const ByteView whole[] = {as_bytes(contents)};
-    EXPECT_TRUE(co_await file->write_at(0, whole));
-    for (const uint64_t promised : {60'000, 10'000}) {
+    const ByteView file_parts[] = {as_bytes(contents)};
+    EXPECT_TRUE(co_await file->write_at(0, file_parts));
+    for (const uint64_t range_bytes : {60'000, 10'000}) {
       Pair pair = co_await connect_pair(environment);
-      const OutputPart parts[] = {{.file = file, .file_position = 45'000, .file_size_bytes = promised}};
+      const OutputPart parts[] = {{.file = file, .file_position = 45'000, .file_size_bytes = range_bytes}};
       EXPECT_EQ((co_await pair.server->write(parts)).error().error_number, EPROTO);
     }
   });
@@ -159,17 +159,17 @@ TEST(Socket, a_file_shorter_than_its_range_is_an_error) {
 TEST(Socket, closing_cancels_pending_operations) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     Pair pair = co_await connect_pair(environment);
-    int number = 0;
+    int error_number = 0;
     auto wait_for_byte = [](Connection& connection, int& error) -> task<void> {
-      std::byte one[1];
-      error = (co_await connection.read(one)).error().error_number;
+      std::byte single_byte[1];
+      error = (co_await connection.read(single_byte)).error().error_number;
     };
     Scope scope;
-    scope.spawn(wait_for_byte(*pair.client, number));
+    scope.spawn(wait_for_byte(*pair.client, error_number));
     pair.client->close();
     pair.client->close();
     co_await scope.join();
-    EXPECT_EQ(number, ECANCELED);
+    EXPECT_EQ(error_number, ECANCELED);
     const OutputPart parts[] = {{.bytes = as_bytes("x")}};
     EXPECT_EQ((co_await pair.client->write(parts)).error().error_number, ECANCELED);
   });
@@ -192,7 +192,7 @@ TEST(SocketNetwork, reports_connection_refused_and_resolves_hostnames) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     uint16_t port = 0;
     {
-      Accepted accepted(environment);
+      TestListener accepted(environment);
       port = accepted.listener->address().port;
       const auto by_name = co_await environment.network().connect({"localhost", port}, 5000);
       EXPECT_TRUE(by_name);
@@ -209,65 +209,65 @@ TEST(SocketNetwork, reports_connection_refused_and_resolves_hostnames) {
 TEST(SocketNetwork, wildcard_listener_is_dual_stack_and_bind_conflict_fails) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     const auto ignore = [](ConnectionPtr) {};
-    const auto everywhere = environment.network().listen({"", 0}, ignore);
-    EXPECT_TRUE(everywhere);
-    const uint16_t port = (*everywhere)->address().port;
+    const auto wildcard = environment.network().listen({"", 0}, ignore);
+    EXPECT_TRUE(wildcard);
+    const uint16_t port = (*wildcard)->address().port;
     EXPECT_EQ(environment.network().listen({"127.0.0.1", port}, ignore).error().error_number, EADDRINUSE);
     EXPECT_TRUE(co_await environment.network().connect({"127.0.0.1", port}, 5000));
   });
 }
 
 // Admits a limited number of concurrent connections, and can be made to reject peers.
-struct Doorkeeper final : Admission {
-  int places = 1;
-  bool likes = true;
+struct FakeAdmission final : Admission {
+  int free_slots = 1;
+  bool admits_peers = true;
   Listener* listener = nullptr;
 
-  int64_t wait_us() override { return places > 0 ? 0 : until_told; }
+  int64_t wait_us() override { return free_slots > 0 ? 0 : until_notified; }
   std::shared_ptr<void> admit(const Address&) override {
-    if (!likes) return nullptr;
-    --places;
-    return std::shared_ptr<void>(this, [](Doorkeeper* self) {
-      ++self->places;
-      self->listener->look_again();
+    if (!admits_peers) return nullptr;
+    --free_slots;
+    return std::shared_ptr<void>(this, [](FakeAdmission* self) {
+      ++self->free_slots;
+      self->listener->recheck_admission();
     });
   }
 };
 
 TEST(SocketNetwork, admission_delays_connections_and_a_ticket_is_released_with_its_connection) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    Doorkeeper doorkeeper;
+    FakeAdmission admission;
     std::vector<ConnectionPtr> accepted;
-    Signal came;
+    Signal on_accept;
     auto listener = *environment.network().listen(any_port,
                                                   [&](ConnectionPtr connection) {
                                                     accepted.push_back(std::move(connection));
-                                                    came.notify_all();
+                                                    on_accept.notify_all();
                                                   },
-                                                  {.admission = &doorkeeper});
-    doorkeeper.listener = listener.get();
+                                                  {.admission = &admission});
+    admission.listener = listener.get();
     const auto first = co_await environment.network().connect(listener->address(), 5000);
     const auto second = co_await environment.network().connect(listener->address(), 5000);
-    while (accepted.empty()) co_await came.wait();
+    while (accepted.empty()) co_await on_accept.wait();
     co_await sleep_ms(20);
     EXPECT_EQ(accepted.size(), 1u) << "only one connection is admitted";
     accepted.clear();
-    co_await came.wait();
+    co_await on_accept.wait();
     EXPECT_EQ(accepted.size(), 1u) << "the slot is free again";
-    doorkeeper.likes = false;
-    doorkeeper.places = 1;
+    admission.admits_peers = false;
+    admission.free_slots = 1;
     const auto third = co_await environment.network().connect(listener->address(), 5000);
-    listener->look_again();
-    std::byte one[1];
-    const auto ended = co_await (*third)->read(one);
-    EXPECT_TRUE(!ended || *ended == 0) << "closed immediately";
+    listener->recheck_admission();
+    std::byte single_byte[1];
+    const auto read_result = co_await (*third)->read(single_byte);
+    EXPECT_TRUE(!read_result || *read_result == 0) << "closed immediately";
     EXPECT_EQ(accepted.size(), 1u);
     accepted.clear();
   });
 }
 
 // Reads an option of the server's socket for `client`; the server runs in this process.
-int option_of_servers_end(const Connection& client, int option) {
+int server_socket_option(const Connection& client, int option) {
   for (int descriptor = 3; descriptor < 1024; ++descriptor) {
     SocketAddress peer;
     peer.size = sizeof peer.storage;
@@ -283,18 +283,18 @@ int option_of_servers_end(const Connection& client, int option) {
 TEST(SocketNetwork, connections_inherit_the_listeners_buffer_sizes) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     std::vector<ConnectionPtr> accepted;
-    Signal came;
+    Signal on_accept;
     auto listener = *environment.network().listen(any_port,
                                                   [&](ConnectionPtr connection) {
                                                     accepted.push_back(std::move(connection));
-                                                    came.notify_all();
+                                                    on_accept.notify_all();
                                                   },
                                                   {.send_buffer_bytes = 50'000, .receive_buffer_bytes = 30'000});
     const ConnectionPtr client = *co_await environment.network().connect(listener->address(), 5000);
-    while (accepted.empty()) co_await came.wait();
-    EXPECT_EQ(option_of_servers_end(*client, SO_SNDBUF), 2 * 50'000)
+    while (accepted.empty()) co_await on_accept.wait();
+    EXPECT_EQ(server_socket_option(*client, SO_SNDBUF), 2 * 50'000)
         << "the kernel doubles the size to allow for its own overhead";
-    EXPECT_EQ(option_of_servers_end(*client, SO_RCVBUF), 2 * 30'000);
+    EXPECT_EQ(server_socket_option(*client, SO_RCVBUF), 2 * 30'000);
     accepted.clear();
   });
 }
@@ -302,28 +302,28 @@ TEST(SocketNetwork, connections_inherit_the_listeners_buffer_sizes) {
 TEST(SocketNetwork, spreads_connections_over_the_shards) {
   run_in_environment(4, [](Environment& environment) -> task<void> {
     struct Counts {
-      std::atomic<int> of_shard[4];
+      std::atomic<int> per_shard[4];
     } counts;
     auto listener =
-        *environment.network().listen(any_port, [&](ConnectionPtr) { ++counts.of_shard[Shard::current().index()]; });
+        *environment.network().listen(any_port, [&](ConnectionPtr) { ++counts.per_shard[Shard::current().index()]; });
     std::vector<ConnectionPtr> connections;
     for (int i = 0; i < 40; ++i)
       connections.push_back(*co_await environment.network().connect(listener->address(), 5000));
     for (const ConnectionPtr& connection : connections) {
-      std::byte one[1];
-      EXPECT_EQ(*co_await connection->read(one), 0u);  // the server closes each connection immediately
+      std::byte single_byte[1];
+      EXPECT_EQ(*co_await connection->read(single_byte), 0u);  // the server closes each connection immediately
     }
-    for (const auto& count : counts.of_shard) EXPECT_EQ(count, 10);
+    for (const auto& count : counts.per_shard) EXPECT_EQ(count, 10);
   });
 }
 
-// Reads a byte at a time until `seen` is set or the stream ends; returns the number of reads. The data is always
+// Reads a byte at a time until `timer_fired` is set or the stream ends; returns the number of reads. The data is always
 // available.
-task<size_t> read_bytewise(Connection& connection, const bool& seen) {
+task<size_t> read_bytewise(Connection& connection, const bool& timer_fired) {
   size_t count = 0;
-  std::byte one[1];
-  while (!seen) {
-    const auto n = co_await connection.read(one);
+  std::byte single_byte[1];
+  while (!timer_fired) {
+    const auto n = co_await connection.read(single_byte);
     if (!n || *n == 0) break;
     ++count;
   }
@@ -342,10 +342,10 @@ TEST(Socket, a_reader_that_always_has_data_lets_other_tasks_run) {
     const std::string text = pattern(200'000);
     Scope scope;
     scope.spawn(write_and_close(*pair.client, text));
-    bool seen = false;
-    Shard::current().call_at(Shard::current().now_us() + 1, [&] { seen = true; });
-    const size_t count = co_await read_bytewise(*pair.server, seen);
-    EXPECT_TRUE(seen);
+    bool timer_fired = false;
+    Shard::current().call_at(Shard::current().now_us() + 1, [&] { timer_fired = true; });
+    const size_t count = co_await read_bytewise(*pair.server, timer_fired);
+    EXPECT_TRUE(timer_fired);
     EXPECT_LT(count, text.size());
     pair.server->close();
     co_await scope.join();
@@ -363,7 +363,7 @@ task<void> echo(ConnectionPtr connection, std::atomic<int>& open) {
   connection.reset();
   --open;
 }
-task<void> talk(Environment& environment, Address server, int rounds) {
+task<void> run_echo_client(Environment& environment, Address server, int rounds) {
   const auto connection = *co_await environment.network().connect(server, 5000);
   for (int i = 0; i < rounds; ++i) {
     const std::string text = pattern(100 + static_cast<size_t>(i) * 37 % 3000);
@@ -372,9 +372,9 @@ task<void> talk(Environment& environment, Address server, int rounds) {
     EXPECT_TRUE(co_await read_exactly(*connection, text.size()) == text);
   }
 }
-task<void> talk_much(Environment& environment, Address server) {
+task<void> run_echo_clients(Environment& environment, Address server) {
   Scope scope;
-  for (int i = 0; i < 5; ++i) scope.spawn(talk(environment, server, 100));
+  for (int i = 0; i < 5; ++i) scope.spawn(run_echo_client(environment, server, 100));
   co_await scope.join();
 }
 
@@ -391,7 +391,7 @@ TEST(SocketNetwork, echoes_concurrently_across_four_shards) {
     const Address address = listener->address();
     Scope clients;
     for (Shard* shard : environment.shards())
-      clients.spawn(call_on(*shard, [&] { return talk_much(environment, address); }));
+      clients.spawn(call_on(*shard, [&] { return run_echo_clients(environment, address); }));
     co_await clients.join();
     listener->close();
     for (size_t i = 0; i < 4; ++i) co_await call_on(*environment.shards()[i], [&] { return scopes[i]->join(); });
@@ -409,15 +409,15 @@ int highest_descriptor() {
 
 TEST(SocketNetwork, new_connections_wait_while_no_descriptor_is_free) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    Accepted accepted(environment);
+    TestListener accepted(environment);
     rlimit before{};
     getrlimit(RLIMIT_NOFILE, &before);
     // The client's socket takes the last free descriptor. No lower number may be free either.
-    std::vector<Descriptor> taken;
-    do taken.emplace_back(open("/dev/null", O_RDONLY));
-    while (taken.back().get() + 1 < highest_descriptor());
+    std::vector<Descriptor> fillers;
+    do fillers.emplace_back(open("/dev/null", O_RDONLY));
+    while (fillers.back().get() + 1 < highest_descriptor());
     rlimit tight = before;
-    tight.rlim_cur = static_cast<rlim_t>(taken.back().get()) + 2;
+    tight.rlim_cur = static_cast<rlim_t>(fillers.back().get()) + 2;
     setrlimit(RLIMIT_NOFILE, &tight);
     auto client = co_await environment.network().connect(accepted.listener->address(), 5000);
     if (!client) {

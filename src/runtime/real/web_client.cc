@@ -21,18 +21,18 @@ struct Curl {
   decltype(&curl_easy_strerror) easy_strerror = nullptr;
   decltype(&curl_slist_append) slist_append = nullptr;
   decltype(&curl_slist_free_all) slist_free_all = nullptr;
-  std::string problem;  // empty if libcurl is usable
+  std::string load_error;  // empty if libcurl is usable
 
   Curl() {
     void* library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
     if (library == nullptr) {
-      problem = fmt::format("libcurl cannot be loaded ({}); install the package libcurl4", dlerror());
+      load_error = fmt::format("libcurl cannot be loaded ({}); install the package libcurl4", dlerror());
       return;
     }
     const auto find = [&](auto& function, const char* name) {
       function = reinterpret_cast<std::remove_reference_t<decltype(function)>>(dlsym(library, name));
       if (function == nullptr)
-        problem = fmt::format("symbol {} not found in libcurl; install a different version", name);
+        load_error = fmt::format("symbol {} not found in libcurl; install a different version", name);
     };
     find(global_init, "curl_global_init");
     find(easy_init, "curl_easy_init");
@@ -43,7 +43,7 @@ struct Curl {
     find(easy_strerror, "curl_easy_strerror");
     find(slist_append, "curl_slist_append");
     find(slist_free_all, "curl_slist_free_all");
-    if (problem.empty() && global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) problem = "cannot initialize libcurl";
+    if (load_error.empty() && global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) load_error = "cannot initialize libcurl";
   }
 };
 
@@ -54,16 +54,16 @@ const Curl& loaded_curl() {
 
 struct Transfer {
   const WebRequest& request;
-  WebAnswer answer;
+  WebResponse response;
   bool is_too_large = false;
 };
 
-size_t take_body(const char* bytes, size_t one, size_t count, void* context) {
+size_t append_body(const char* bytes, size_t item_size, size_t count, void* context) {
   auto& transfer = *static_cast<Transfer*>(context);
-  transfer.is_too_large = transfer.answer.body.size() + one * count > transfer.request.max_answer_bytes;
+  transfer.is_too_large = transfer.response.body.size() + item_size * count > transfer.request.max_response_bytes;
   if (transfer.is_too_large) return 0;
-  transfer.answer.body.append(bytes, one * count);
-  return one * count;
+  transfer.response.body.append(bytes, item_size * count);
+  return item_size * count;
 }
 
 int is_stopped(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
@@ -71,14 +71,14 @@ int is_stopped(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return stop && *stop ? 1 : 0;
 }
 
-result<WebAnswer, std::string> perform(const WebRequest& request) {
+result<WebResponse, std::string> perform(const WebRequest& request) {
   const Curl& curl = loaded_curl();
-  if (!curl.problem.empty()) return fail(std::string(curl.problem));
+  if (!curl.load_error.empty()) return fail(std::string(curl.load_error));
   const std::unique_ptr<CURL, decltype(curl.easy_cleanup)> handle(curl.easy_init(), curl.easy_cleanup);
   if (!handle) return fail(std::string("libcurl is out of memory"));
   const auto set = [&](CURLoption option, auto value) { (void)curl.easy_setopt(handle.get(), option, value); };
 
-  Transfer transfer{.request = request, .answer = {}};
+  Transfer transfer{.request = request, .response = {}};
   std::array<char, CURL_ERROR_SIZE> reason{};
   set(CURLOPT_URL, request.url.c_str());
   set(CURLOPT_PROTOCOLS_STR, "http,https");
@@ -86,7 +86,7 @@ result<WebAnswer, std::string> perform(const WebRequest& request) {
   set(CURLOPT_ERRORBUFFER, reason.data());
   set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request.connect_timeout_ms));
   set(CURLOPT_TIMEOUT_MS, static_cast<long>(request.timeout_ms));
-  set(CURLOPT_WRITEFUNCTION, &take_body);
+  set(CURLOPT_WRITEFUNCTION, &append_body);
   set(CURLOPT_WRITEDATA, static_cast<void*>(&transfer));
   set(CURLOPT_NOPROGRESS, 0L);
   set(CURLOPT_XFERINFOFUNCTION, &is_stopped);
@@ -111,17 +111,17 @@ result<WebAnswer, std::string> perform(const WebRequest& request) {
   }
 
   const CURLcode code = curl.easy_perform(handle.get());
-  if (transfer.is_too_large) return fail(fmt::format("the response exceeds {} bytes", request.max_answer_bytes));
+  if (transfer.is_too_large) return fail(fmt::format("the response exceeds {} bytes", request.max_response_bytes));
   if (code != CURLE_OK) return fail(std::string(reason[0] != '\0' ? reason.data() : curl.easy_strerror(code)));
   long status = 0;
   (void)curl.easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);
-  transfer.answer.status = static_cast<int>(status);
-  return std::move(transfer.answer);
+  transfer.response.status = static_cast<int>(status);
+  return std::move(transfer.response);
 }
 
 }  // namespace
 
-task<result<WebAnswer, std::string>> WebClient::fetch(WebRequest request) {
+task<result<WebResponse, std::string>> WebClient::fetch(WebRequest request) {
   co_return co_await on_io_thread(threads_, Lane::quick, [&request] { return perform(request); });
 }
 

@@ -15,7 +15,7 @@ namespace moldau::runtime::real {
 
 class WebClient {
  public:
-  [[nodiscard]] task<result<WebAnswer, std::string>> fetch(WebRequest request);
+  [[nodiscard]] task<result<WebResponse, std::string>> fetch(WebRequest request);
   void stop() { threads_.stop(); }
 
  private:

@@ -10,8 +10,8 @@ namespace moldau::runtime::real {
 namespace {
 
 // An HTTP server that returns a fixed response and records the last request.
-struct ScriptedWeb {
-  explicit ScriptedWeb(Environment& environment, std::string text) : answer(std::move(text)) {
+struct FakeWebServer {
+  explicit FakeWebServer(Environment& environment, std::string text) : response(std::move(text)) {
     setenv("no_proxy", "*", 1);
     listener = *environment.network().listen({"127.0.0.1", 0}, [this](std::unique_ptr<Connection> connection) {
       connections.spawn(serve(std::move(connection)));
@@ -22,9 +22,9 @@ struct ScriptedWeb {
     const auto size = co_await connection->read(buffer);
     if (!size) co_return;
     request = as_text(ByteView(buffer).first(*size));
-    const OutputPart parts[] = {{.bytes = as_bytes(answer)}};
+    const OutputPart parts[] = {{.bytes = as_bytes(response)}};
     (void)co_await connection->write(parts);
-    if (answer.empty()) (void)co_await connection->read(buffer);  // until the client gives up
+    if (response.empty()) (void)co_await connection->read(buffer);  // until the client gives up
   }
   [[nodiscard]] std::string url() const { return "http://" + listener->address().to_string() + "/keys"; }
   task<void> stop() {
@@ -32,7 +32,7 @@ struct ScriptedWeb {
     co_await connections.join();
   }
 
-  std::string answer;
+  std::string response;
   std::string request;
   Scope connections;
   std::unique_ptr<Listener> listener;
@@ -40,25 +40,25 @@ struct ScriptedWeb {
 
 TEST(WebClient, gets_and_posts) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    ScriptedWeb web(environment, "HTTP/1.1 201 Created\r\nContent-Length: 4\r\n\r\nkeys");
-    const auto got = co_await environment.fetch({.url = web.url(), .headers = {"X-Name: value"}});
-    EXPECT_TRUE(got) << got.error();
-    if (got) EXPECT_EQ(std::pair(got->status, got->body), std::pair(201, std::string("keys")));
-    EXPECT_TRUE(web.request.starts_with("GET /keys HTTP/1.1\r\n"));
-    EXPECT_NE(web.request.find("X-Name: value\r\n"), std::string::npos);
-    EXPECT_TRUE(co_await environment.fetch({.url = web.url(), .form = "a=b"}));
-    EXPECT_TRUE(web.request.starts_with("POST /keys HTTP/1.1\r\n"));
-    EXPECT_TRUE(web.request.ends_with("\r\n\r\na=b"));
-    co_await web.stop();
+    FakeWebServer server(environment, "HTTP/1.1 201 Created\r\nContent-Length: 4\r\n\r\nkeys");
+    const auto response = co_await environment.fetch({.url = server.url(), .headers = {"X-Name: value"}});
+    EXPECT_TRUE(response) << response.error();
+    if (response) EXPECT_EQ(std::pair(response->status, response->body), std::pair(201, std::string("keys")));
+    EXPECT_TRUE(server.request.starts_with("GET /keys HTTP/1.1\r\n"));
+    EXPECT_NE(server.request.find("X-Name: value\r\n"), std::string::npos);
+    EXPECT_TRUE(co_await environment.fetch({.url = server.url(), .form = "a=b"}));
+    EXPECT_TRUE(server.request.starts_with("POST /keys HTTP/1.1\r\n"));
+    EXPECT_TRUE(server.request.ends_with("\r\n\r\na=b"));
+    co_await server.stop();
   });
 }
 
 TEST(WebClient, limits_size_time_and_protocols) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
-    ScriptedWeb large(environment, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nkeys");
-    EXPECT_EQ((co_await environment.fetch({.url = large.url(), .max_answer_bytes = 3})).error(),
+    FakeWebServer large(environment, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nkeys");
+    EXPECT_EQ((co_await environment.fetch({.url = large.url(), .max_response_bytes = 3})).error(),
               "the response exceeds 3 bytes");
-    ScriptedWeb silent(environment, "");
+    FakeWebServer silent(environment, "");
     EXPECT_FALSE(co_await environment.fetch({.url = silent.url(), .timeout_ms = 20}));
     const auto stop = std::make_shared<std::atomic<bool>>(true);
     EXPECT_FALSE(co_await environment.fetch({.url = silent.url(), .stop = stop}));

@@ -13,38 +13,38 @@ InodePtr make_directory() {
   return directory;
 }
 
-std::vector<std::string> names_of(const std::string& path) {
+std::vector<std::string> path_components(const std::string& path) {
   std::vector<std::string> names;
-  for (size_t at = 0; at < path.size();) {
-    const size_t end = std::min(path.find('/', at), path.size());
-    if (end > at && path.compare(at, end - at, ".") != 0) names.push_back(path.substr(at, end - at));
-    at = end + 1;
+  for (size_t pos = 0; pos < path.size();) {
+    const size_t end = std::min(path.find('/', pos), path.size());
+    if (end > pos && path.compare(pos, end - pos, ".") != 0) names.push_back(path.substr(pos, end - pos));
+    pos = end + 1;
   }
   return names;
 }
 
-void carry_out(Inode::Entries& entries, const Inode::Change& change) {
+void apply_change(Inode::Entries& entries, const Inode::Change& change) {
   if (!change.removed.empty()) entries.erase(change.removed);
   if (!change.added.empty()) entries[change.added] = change.inode;
 }
 
 void change(Inode& directory, Inode::Change change) {
-  carry_out(directory.entries, change);
+  apply_change(directory.entries, change);
   directory.changes.push_back(std::move(change));
 }
 
 // Collects each inode reachable through cached or durable entries once, in an order independent of memory addresses.
-void collect(const InodePtr& from, std::set<const Inode*>& met, std::vector<Inode*>& found) {
-  if (!met.insert(from.get()).second) return;
+void collect(const InodePtr& from, std::set<const Inode*>& visited, std::vector<Inode*>& found) {
+  if (!visited.insert(from.get()).second) return;
   found.push_back(from.get());
-  for (const auto& [name, inner] : from->entries) collect(inner, met, found);
-  for (const auto& [name, inner] : from->kept_entries) collect(inner, met, found);
-  for (const Inode::Change& each : from->changes)
-    if (each.inode) collect(each.inode, met, found);
+  for (const auto& [name, child] : from->entries) collect(child, visited, found);
+  for (const auto& [name, child] : from->durable_entries) collect(child, visited, found);
+  for (const Inode::Change& pending : from->changes)
+    if (pending.inode) collect(pending.inode, visited, found);
 }
 
 // Picks the probability that an unsynced sector survives a crash: 0, 1, or a random value in between.
-double survival(Random& random) {
+double pick_survival_probability(Random& random) {
   switch (random.below(4)) {
     case 0:
       return 0;
@@ -55,42 +55,43 @@ double survival(Random& random) {
   }
 }
 
-void copy_kept(Bytes& kept, const Bytes& seen, uint64_t position, uint64_t size) {
-  std::copy_n(seen.begin() + static_cast<ptrdiff_t>(position), size, kept.begin() + static_cast<ptrdiff_t>(position));
+void copy_to_durable(Bytes& durable, const Bytes& cached, uint64_t position, uint64_t size) {
+  std::copy_n(cached.begin() + static_cast<ptrdiff_t>(position), size,
+              durable.begin() + static_cast<ptrdiff_t>(position));
 }
 
 void crash_file(Inode& file, Random& random) {
-  SectorSet unsure = file.dirty;
-  uint64_t least = file.least_size_bytes;
-  for (const SyncUnderWay& sync : file.syncs) {
-    unsure.add(sync.sectors);
-    least = std::min(least, sync.least_size_bytes);
+  SectorSet unsynced = file.dirty;
+  uint64_t min_size = file.min_size_bytes;
+  for (const InFlightSync& sync : file.syncs) {
+    unsynced.add(sync.sectors);
+    min_size = std::min(min_size, sync.min_size_bytes);
   }
-  const bool was_cut = least < file.kept.size();
-  const bool cut_is_lost = was_cut && random.chance(0.5);
-  if (!cut_is_lost) {
-    if (was_cut) file.kept.resize(least);
-    if (file.seen.size() > file.kept.size() && !unsure.empty()) {
-      const uint64_t growth = file.seen.size() - file.kept.size();
+  const bool was_truncated = min_size < file.durable.size();
+  const bool truncation_is_lost = was_truncated && random.chance(0.5);
+  if (!truncation_is_lost) {
+    if (was_truncated) file.durable.resize(min_size);
+    if (file.cached.size() > file.durable.size() && !unsynced.empty()) {
+      const uint64_t growth = file.cached.size() - file.durable.size();
       const uint64_t grown = random.chance(0.3) ? 0 : random.chance(0.5) ? growth : random.below(growth + 1);
-      file.kept.resize(file.kept.size() + grown);
+      file.durable.resize(file.durable.size() + grown);
     }
-    const double part = survival(random);
-    unsure.for_each_sector(std::min(file.kept.size(), file.seen.size()), [&](uint64_t position, uint64_t size) {
-      if (random.chance(part)) copy_kept(file.kept, file.seen, position, size);
+    const double probability = pick_survival_probability(random);
+    unsynced.for_each_sector(std::min(file.durable.size(), file.cached.size()), [&](uint64_t position, uint64_t size) {
+      if (random.chance(probability)) copy_to_durable(file.durable, file.cached, position, size);
     });
   }
-  file.seen = file.kept;
+  file.cached = file.durable;
   file.dirty.clear();
   file.syncs.clear();
-  file.least_size_bytes = file.kept.size();
+  file.min_size_bytes = file.durable.size();
 }
 
 void crash_directory(Inode& directory, Random& random) {
   const size_t surviving = random.chance(0.5) ? 0 : random.below(directory.changes.size() + 1);
-  for (size_t i = 0; i < surviving; ++i) carry_out(directory.kept_entries, directory.changes[i]);
+  for (size_t i = 0; i < surviving; ++i) apply_change(directory.durable_entries, directory.changes[i]);
   directory.changes.clear();
-  directory.entries = directory.kept_entries;
+  directory.entries = directory.durable_entries;
 }
 
 }  // namespace
@@ -99,7 +100,7 @@ Disk::Disk() : root_(make_directory()) {}
 
 int Disk::find(const std::string& path, InodePtr& found) const {
   found = root_;
-  for (const std::string& name : names_of(path)) {
+  for (const std::string& name : path_components(path)) {
     if (!found->is_directory) return ENOTDIR;
     const auto entry = found->entries.find(name);
     if (entry == found->entries.end()) return ENOENT;
@@ -109,12 +110,12 @@ int Disk::find(const std::string& path, InodePtr& found) const {
 }
 
 int Disk::parent_of(const std::string& path, InodePtr& parent, std::string& name) const {
-  const std::vector<std::string> names = names_of(path);
+  const std::vector<std::string> names = path_components(path);
   if (names.empty()) return EINVAL;
   name = names.back();
-  std::string above;
-  for (size_t i = 0; i + 1 < names.size(); ++i) above += "/" + names[i];
-  if (const int error = find(above, parent)) return error;
+  std::string parent_path;
+  for (size_t i = 0; i + 1 < names.size(); ++i) parent_path += "/" + names[i];
+  if (const int error = find(parent_path, parent)) return error;
   return parent->is_directory ? 0 : ENOTDIR;
 }
 
@@ -134,7 +135,7 @@ int Disk::open(const std::string& path, OpenMode mode, int64_t now_ms, InodePtr&
   if (mode == OpenMode::create_new) return EEXIST;
   if (entry->second->is_directory) return EISDIR;
   opened = entry->second;
-  if (mode == OpenMode::truncate && !opened->seen.empty()) return truncate(*opened, 0, now_ms);
+  if (mode == OpenMode::truncate && !opened->cached.empty()) return truncate(*opened, 0, now_ms);
   return 0;
 }
 
@@ -175,24 +176,24 @@ int Disk::remove(const std::string& path) {
 }
 
 int Disk::create_directories(const std::string& path) {
-  InodePtr at = root_;
-  for (const std::string& name : names_of(path)) {
-    if (!at->is_directory) return ENOTDIR;
-    const auto entry = at->entries.find(name);
-    if (entry == at->entries.end()) {
+  InodePtr current = root_;
+  for (const std::string& name : path_components(path)) {
+    if (!current->is_directory) return ENOTDIR;
+    const auto entry = current->entries.find(name);
+    if (entry == current->entries.end()) {
       if (free_bytes() == 0) return ENOSPC;
-      change(*at, {.removed = {}, .added = name, .inode = make_directory()});
+      change(*current, {.removed = {}, .added = name, .inode = make_directory()});
     }
-    at = InodePtr(at->entries.at(name));
+    current = InodePtr(current->entries.at(name));
   }
-  return at->is_directory ? 0 : ENOTDIR;
+  return current->is_directory ? 0 : ENOTDIR;
 }
 
 int Disk::sync_directory(const std::string& path) {
   InodePtr directory;
   if (const int error = find(path, directory)) return error;
   if (!directory->is_directory) return ENOTDIR;
-  directory->kept_entries = directory->entries;
+  directory->durable_entries = directory->entries;
   directory->changes.clear();
   return 0;
 }
@@ -208,7 +209,7 @@ int Disk::list(const std::string& path, std::vector<DirectoryEntry>& entries) co
 int Disk::status(const std::string& path, FileStatus& status) const {
   InodePtr inode;
   if (const int error = find(path, inode)) return error;
-  status = {.size_bytes = inode->seen.size(),
+  status = {.size_bytes = inode->cached.size(),
             .modified_ms = inode->modified_ms,
             .changed_ms = inode->changed_ms,
             .is_directory = inode->is_directory};
@@ -222,102 +223,102 @@ int Disk::set_modified_ms(const std::string& path, int64_t modified_ms) {
   return 0;
 }
 
-size_t Disk::read(const Inode& file, uint64_t position, MutableByteView into) {
-  if (position >= file.seen.size()) return 0;
-  const size_t size = std::min<size_t>(into.size(), file.seen.size() - position);
-  std::copy_n(file.seen.begin() + static_cast<ptrdiff_t>(position), size, into.begin());
+size_t Disk::read(const Inode& file, uint64_t position, MutableByteView out) {
+  if (position >= file.cached.size()) return 0;
+  const size_t size = std::min<size_t>(out.size(), file.cached.size() - position);
+  std::copy_n(file.cached.begin() + static_cast<ptrdiff_t>(position), size, out.begin());
   return size;
 }
 
 int Disk::write(Inode& file, uint64_t position, ByteView bytes, int64_t now_ms) {
   int error = 0;
   const uint64_t end = position + bytes.size();
-  if (end > file.seen.size()) {
-    const uint64_t growth = end - file.seen.size();
-    const uint64_t room = free_bytes();
-    if (growth > room) {
-      const uint64_t reachable = file.seen.size() + room;
+  if (end > file.cached.size()) {
+    const uint64_t growth = end - file.cached.size();
+    const uint64_t available = free_bytes();
+    if (growth > available) {
+      const uint64_t reachable = file.cached.size() + available;
       bytes = bytes.first(reachable > position ? reachable - position : 0);
       error = ENOSPC;
     }
   }
   if (bytes.empty()) return error;
   const uint64_t written_end = position + bytes.size();
-  if (written_end > file.seen.size()) {
-    file.dirty.add_bytes(file.seen.size(), written_end);  // a hole counts as written zeros
-    file.seen.resize(written_end);
+  if (written_end > file.cached.size()) {
+    file.dirty.add_bytes(file.cached.size(), written_end);  // a hole counts as written zeros
+    file.cached.resize(written_end);
   }
-  std::copy(bytes.begin(), bytes.end(), file.seen.begin() + static_cast<ptrdiff_t>(position));
+  std::copy(bytes.begin(), bytes.end(), file.cached.begin() + static_cast<ptrdiff_t>(position));
   file.dirty.add_bytes(position, written_end);
   file.modified_ms = file.changed_ms = now_ms;
   return error;
 }
 
 int Disk::truncate(Inode& file, uint64_t size_bytes, int64_t now_ms) {
-  size_bytes = std::min(size_bytes, std::max<uint64_t>(file.seen.size(), preallocation_max_bytes));
-  if (size_bytes > file.seen.size()) {
-    if (size_bytes - file.seen.size() > free_bytes()) return ENOSPC;
-    file.dirty.add_bytes(file.seen.size(), size_bytes);
+  size_bytes = std::min(size_bytes, std::max<uint64_t>(file.cached.size(), max_preallocation_bytes));
+  if (size_bytes > file.cached.size()) {
+    if (size_bytes - file.cached.size() > free_bytes()) return ENOSPC;
+    file.dirty.add_bytes(file.cached.size(), size_bytes);
   }
-  file.seen.resize(size_bytes);
-  file.least_size_bytes = std::min<uint64_t>(file.least_size_bytes, size_bytes);
+  file.cached.resize(size_bytes);
+  file.min_size_bytes = std::min<uint64_t>(file.min_size_bytes, size_bytes);
   file.modified_ms = file.changed_ms = now_ms;
   return 0;
 }
 
-SyncUnderWay& Disk::begin_sync(Inode& file) {
-  SyncUnderWay& sync = file.syncs.emplace_back();
+InFlightSync& Disk::begin_sync(Inode& file) {
+  InFlightSync& sync = file.syncs.emplace_back();
   sync.sectors = std::exchange(file.dirty, {});
-  sync.size_bytes = file.seen.size();
-  sync.least_size_bytes = std::exchange(file.least_size_bytes, file.seen.size());
+  sync.size_bytes = file.cached.size();
+  sync.min_size_bytes = std::exchange(file.min_size_bytes, file.cached.size());
   return sync;
 }
 
 // A sync also waits for the writeback of earlier in-flight syncs, which become no-ops if they complete later.
-void Disk::end_sync(Inode& file, SyncUnderWay& sync) {
-  for (SyncUnderWay& each : file.syncs) {
-    if (each.least_size_bytes < file.kept.size()) file.kept.resize(each.least_size_bytes);
-    if (each.size_bytes > file.kept.size()) file.kept.resize(each.size_bytes);
-    each.sectors.for_each_range(
-        std::min<uint64_t>({file.kept.size(), file.seen.size(), each.size_bytes}),
-        [&](uint64_t position, uint64_t size) { copy_kept(file.kept, file.seen, position, size); });
-    if (&each == &sync) break;
-    each = {.sectors = {}, .size_bytes = 0, .least_size_bytes = UINT64_MAX};
+void Disk::end_sync(Inode& file, InFlightSync& sync) {
+  for (InFlightSync& in_flight : file.syncs) {
+    if (in_flight.min_size_bytes < file.durable.size()) file.durable.resize(in_flight.min_size_bytes);
+    if (in_flight.size_bytes > file.durable.size()) file.durable.resize(in_flight.size_bytes);
+    in_flight.sectors.for_each_range(
+        std::min<uint64_t>({file.durable.size(), file.cached.size(), in_flight.size_bytes}),
+        [&](uint64_t position, uint64_t size) { copy_to_durable(file.durable, file.cached, position, size); });
+    if (&in_flight == &sync) break;
+    in_flight = {.sectors = {}, .size_bytes = 0, .min_size_bytes = UINT64_MAX};
   }
-  file.syncs.remove_if([&](const SyncUnderWay& each) { return &each == &sync; });
+  file.syncs.remove_if([&](const InFlightSync& in_flight) { return &in_flight == &sync; });
 }
 
-void Disk::fail_sync(Inode& file, SyncUnderWay& sync) {
+void Disk::fail_sync(Inode& file, InFlightSync& sync) {
   // The size is journaled metadata, so it persists. The pages do not, and they are no longer marked dirty.
-  if (sync.least_size_bytes < file.kept.size()) file.kept.resize(sync.least_size_bytes);
-  if (sync.size_bytes > file.kept.size()) file.kept.resize(sync.size_bytes);
-  file.syncs.remove_if([&](const SyncUnderWay& each) { return &each == &sync; });
+  if (sync.min_size_bytes < file.durable.size()) file.durable.resize(sync.min_size_bytes);
+  if (sync.size_bytes > file.durable.size()) file.durable.resize(sync.size_bytes);
+  file.syncs.remove_if([&](const InFlightSync& in_flight) { return &in_flight == &sync; });
 }
 
 void Disk::crash(Random& random) {
-  std::set<const Inode*> met;
+  std::set<const Inode*> visited;
   std::vector<Inode*> inodes;
-  collect(root_, met, inodes);
+  collect(root_, visited, inodes);
   for (Inode* inode : inodes)
     if (!inode->is_directory) crash_file(*inode, random);
   // top-down: a directory only loses its own entries, so queued directories stay linked.
-  std::vector<InodePtr> owned{root_};
-  for (size_t i = 0; i < owned.size(); ++i) {
-    crash_directory(*owned[i], random);
-    for (const auto& [name, inner] : owned[i]->entries)
-      if (inner->is_directory) owned.push_back(inner);
+  std::vector<InodePtr> directories{root_};
+  for (size_t i = 0; i < directories.size(); ++i) {
+    crash_directory(*directories[i], random);
+    for (const auto& [name, child] : directories[i]->entries)
+      if (child->is_directory) directories.push_back(child);
   }
   locked.clear();
 }
 
-void Disk::end_of_process() {
-  std::set<const Inode*> met;
+void Disk::on_process_exit() {
+  std::set<const Inode*> visited;
   std::vector<Inode*> inodes;
-  collect(root_, met, inodes);
+  collect(root_, visited, inodes);
   for (Inode* inode : inodes) {
-    for (const SyncUnderWay& sync : inode->syncs) {
+    for (const InFlightSync& sync : inode->syncs) {
       inode->dirty.add(sync.sectors);
-      inode->least_size_bytes = std::min(inode->least_size_bytes, sync.least_size_bytes);
+      inode->min_size_bytes = std::min(inode->min_size_bytes, sync.min_size_bytes);
     }
     inode->syncs.clear();
   }
@@ -326,10 +327,10 @@ void Disk::end_of_process() {
 
 void Disk::flip_bit(const std::string& path, uint64_t byte, int bit) {
   InodePtr file;
-  MOLDAU_ASSERT(find(path, file) == 0 && byte < file->seen.size());
+  MOLDAU_ASSERT(find(path, file) == 0 && byte < file->cached.size());
   const auto mask = static_cast<std::byte>(1 << bit);
-  file->seen[byte] ^= mask;
-  if (byte < file->kept.size()) file->kept[byte] ^= mask;
+  file->cached[byte] ^= mask;
+  if (byte < file->durable.size()) file->durable[byte] ^= mask;
 }
 
 std::vector<std::string> Disk::files(const std::string& path) const {
@@ -337,47 +338,47 @@ std::vector<std::string> Disk::files(const std::string& path) const {
   InodePtr directory;
   if (find(path, directory) != 0 || !directory->is_directory) return found;
   for (const auto& [name, inode] : directory->entries) {
-    const std::string inner = path.empty() ? name : path + "/" + name;
+    const std::string child = path.empty() ? name : path + "/" + name;
     if (inode->is_directory) {
-      for (std::string& each : files(inner)) found.push_back(std::move(each));
+      for (std::string& file_path : files(child)) found.push_back(std::move(file_path));
     } else {
-      found.push_back(inner);
+      found.push_back(child);
     }
   }
   return found;
 }
 
 namespace {
-void files_below(const Inode& directory, std::vector<InodePtr>& into) {
+void collect_files(const Inode& directory, std::vector<InodePtr>& out) {
   for (const auto& [name, inode] : directory.entries) {
     if (inode->is_directory)
-      files_below(*inode, into);
+      collect_files(*inode, out);
     else
-      into.push_back(inode);
+      out.push_back(inode);
   }
 }
 void sync_directories_from(Inode& directory) {
-  directory.kept_entries = directory.entries;
+  directory.durable_entries = directory.entries;
   directory.changes.clear();
   for (const auto& [name, inode] : directory.entries)
     if (inode->is_directory) sync_directories_from(*inode);
 }
-uint64_t size_below(const Inode& inode) {
-  uint64_t size = inode.seen.size();
-  for (const auto& [name, inner] : inode.entries) size += size_below(*inner);
+uint64_t tree_size(const Inode& inode) {
+  uint64_t size = inode.cached.size();
+  for (const auto& [name, child] : inode.entries) size += tree_size(*child);
   return size;
 }
 }  // namespace
 
-std::vector<InodePtr> Disk::every_file() const {
+std::vector<InodePtr> Disk::all_files() const {
   std::vector<InodePtr> found;
-  files_below(*root_, found);
+  collect_files(*root_, found);
   return found;
 }
 
 void Disk::sync_all_directories() { sync_directories_from(*root_); }
 
-uint64_t Disk::used_bytes() const { return size_below(*root_); }
+uint64_t Disk::used_bytes() const { return tree_size(*root_); }
 
 uint64_t Disk::free_bytes() const {
   if (capacity_bytes == UINT64_MAX) return 1ULL << 40;

@@ -27,10 +27,10 @@
 namespace moldau::runtime::simulated {
 
 // An in-flight sync. It covers only the data written before it started.
-struct SyncUnderWay {
+struct InFlightSync {
   SectorSet sectors;
   uint64_t size_bytes = 0;
-  uint64_t least_size_bytes = 0;
+  uint64_t min_size_bytes = 0;
 };
 
 struct Inode {
@@ -39,11 +39,11 @@ struct Inode {
   int64_t changed_ms = 0;
 
   // Files only:
-  Bytes seen;                     // contents visible to reads
-  Bytes kept;                     // contents on stable storage
-  SectorSet dirty;                // sectors of `cached` that may differ from `durable`
-  uint64_t least_size_bytes = 0;  // since the last sync started; below durable.size() if a truncation is pending
-  std::list<SyncUnderWay> syncs;
+  Bytes cached;                 // contents visible to reads
+  Bytes durable;                // contents on stable storage
+  SectorSet dirty;              // sectors of `cached` that may differ from `durable`
+  uint64_t min_size_bytes = 0;  // since the last sync started; below durable.size() if a truncation is pending
+  std::list<InFlightSync> syncs;
 
   // Directories only:
   using Entries = std::map<std::string, std::shared_ptr<Inode>>;
@@ -53,7 +53,7 @@ struct Inode {
     std::shared_ptr<Inode> inode;
   };
   Entries entries;
-  Entries kept_entries;
+  Entries durable_entries;
   std::vector<Change> changes;  // applied to entries, but not yet to durable_entries
 };
 using InodePtr = std::shared_ptr<Inode>;
@@ -73,26 +73,26 @@ class Disk {
   int set_modified_ms(const std::string& path, int64_t modified_ms);
   int find(const std::string& path, InodePtr& found) const;
 
-  [[nodiscard]] static size_t read(const Inode& file, uint64_t position, MutableByteView into);
+  [[nodiscard]] static size_t read(const Inode& file, uint64_t position, MutableByteView out);
   // If the disk fills up, writes as many bytes as fit and returns ENOSPC.
   int write(Inode& file, uint64_t position, ByteView bytes, int64_t now_ms);
   int truncate(Inode& file, uint64_t size_bytes, int64_t now_ms);
 
   // A sync begins and later completes or fails; `sync` begins and completes one in a single step.
-  [[nodiscard]] static SyncUnderWay& begin_sync(Inode& file);
-  static void end_sync(Inode& file, SyncUnderWay& sync);
-  static void fail_sync(Inode& file, SyncUnderWay& sync);
+  [[nodiscard]] static InFlightSync& begin_sync(Inode& file);
+  static void end_sync(Inode& file, InFlightSync& sync);
+  static void fail_sync(Inode& file, InFlightSync& sync);
   static void sync(Inode& file) { end_sync(file, begin_sync(file)); }
 
   // All linked files, in path order.
-  [[nodiscard]] std::vector<InodePtr> every_file() const;
+  [[nodiscard]] std::vector<InodePtr> all_files() const;
   void sync_all_directories();
 
   // Simulates a power loss; `random` decides which unsynced data survives.
   void crash(Random& random);
 
   // Simulates a process exit: the page cache survives, locks are released, and in-flight syncs are abandoned.
-  void end_of_process();
+  void on_process_exit();
 
   // Flips one bit, both in the page cache and on stable storage.
   void flip_bit(const std::string& path, uint64_t byte, int bit);
@@ -102,7 +102,7 @@ class Disk {
   uint64_t capacity_bytes = UINT64_MAX;
   // The maximum size to which truncate() extends a file. Simulated files are not sparse, so the metadata log's indexes
   // would otherwise take 40 MB of memory per process.
-  uint64_t preallocation_max_bytes = UINT64_MAX;
+  uint64_t max_preallocation_bytes = UINT64_MAX;
   [[nodiscard]] uint64_t used_bytes() const;
   [[nodiscard]] uint64_t free_bytes() const;
 

@@ -21,8 +21,8 @@ void SimulatedShard::run_turn() {
   while (Job job = timers_.take_due(now_us_, limit)) job();
   running_.swap(ready_);
   for (Ready& item : running_) {
-    if (item.waiting)
-      item.waiting.resume();
+    if (item.coroutine)
+      item.coroutine.resume();
     else
       item.job();
   }
@@ -31,8 +31,8 @@ void SimulatedShard::run_turn() {
   set_current(nullptr);
 }
 
-SimulatedEnvironment::SimulatedEnvironment(World& world, Node& node, uint64_t life, int shards, uint64_t seed)
-    : world_(world), node_(node), life_(life), random_(seed) {
+SimulatedEnvironment::SimulatedEnvironment(World& world, Node& node, uint64_t incarnation, int shards, uint64_t seed)
+    : world_(world), node_(node), incarnation_(incarnation), random_(seed) {
   for (int i = 0; i < shards; ++i) {
     simulated_shards_.push_back(std::make_unique<SimulatedShard>(i, world, frames_));
     shards_.push_back(simulated_shards_.back().get());
@@ -57,9 +57,9 @@ task<void> SimulatedEnvironment::run_off_shard(Job work) {
   if (world_.off_shard_ms > 0) co_await sleep_ms(world_.off_shard_ms);
 }
 
-task<result<WebAnswer, std::string>> SimulatedEnvironment::fetch(WebRequest request) {
-  if (!node_.web) return Environment::fetch(std::move(request));
-  return ready(node_.web(request));
+task<result<WebResponse, std::string>> SimulatedEnvironment::fetch(WebRequest request) {
+  if (!node_.web_handler) return Environment::fetch(std::move(request));
+  return ready(node_.web_handler(request));
 }
 
 void SimulatedEnvironment::start(World::Main main) {

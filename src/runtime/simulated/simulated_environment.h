@@ -19,7 +19,7 @@ class SimulatedShard final : public Shard {
       : Shard(index), world_(world), frames_(frames), now_us_(world.now_us()) {}
 
   void post(Job job) override { ready_.push_back({nullptr, std::move(job)}); }
-  void resume_soon(std::coroutine_handle<> waiting) override { ready_.push_back({waiting, {}}); }
+  void resume_soon(std::coroutine_handle<> coroutine) override { ready_.push_back({coroutine, {}}); }
   [[nodiscard]] int64_t now_us() const override { return now_us_; }
   [[nodiscard]] int64_t read_clock_us() const override { return now_us_ + (world_.turn_us ? world_.turn_us() : 0); }
   TimerId call_at(int64_t deadline_us, Job job) override { return timers_.add(deadline_us, std::move(job)); }
@@ -33,7 +33,7 @@ class SimulatedShard final : public Shard {
 
  private:
   struct Ready {
-    std::coroutine_handle<> waiting;  // if null, run `job`
+    std::coroutine_handle<> coroutine;  // if null, run `job`
     Job job;
   };
   World& world_;
@@ -46,7 +46,7 @@ class SimulatedShard final : public Shard {
 
 class SimulatedEnvironment final : public Environment {
  public:
-  SimulatedEnvironment(World& world, Node& node, uint64_t life, int shards, uint64_t seed);
+  SimulatedEnvironment(World& world, Node& node, uint64_t incarnation, int shards, uint64_t seed);
   ~SimulatedEnvironment() override;
 
   [[nodiscard]] const std::vector<Shard*>& shards() const override { return shards_; }
@@ -62,11 +62,11 @@ class SimulatedEnvironment final : public Environment {
   [[nodiscard]] uint64_t random() override { return random_.next(); }
   // Runs `work` immediately: no code on this shard could tell the difference.
   task<void> run_off_shard(Job work) override;
-  task<result<WebAnswer, std::string>> fetch(WebRequest request) override;
+  task<result<WebResponse, std::string>> fetch(WebRequest request) override;
 
   [[nodiscard]] World& world() const { return world_; }
   [[nodiscard]] Node& node() const { return node_; }
-  [[nodiscard]] uint64_t life() const { return life_; }
+  [[nodiscard]] uint64_t incarnation() const { return incarnation_; }
   // All shards; the quorum shard is last.
   [[nodiscard]] const std::vector<std::unique_ptr<SimulatedShard>>& simulated_shards() const {
     return simulated_shards_;
@@ -83,7 +83,7 @@ class SimulatedEnvironment final : public Environment {
 
   World& world_;
   Node& node_;
-  uint64_t life_;
+  uint64_t incarnation_;
   Random random_;
   ProcessFrames frames_;
   std::vector<std::unique_ptr<SimulatedShard>> simulated_shards_;
@@ -99,7 +99,7 @@ class SimulatedEnvironment final : public Environment {
 [[nodiscard]] SimulatedShard& current_shard();
 
 // `co_await suspend_for_us(delay_us)` suspends the caller for this long, on the same shard.
-[[nodiscard]] inline auto later(int64_t delay_us) {
+[[nodiscard]] inline auto suspend_for_us(int64_t delay_us) {
   struct Awaiter {
     int64_t delay_us;
     [[nodiscard]] bool await_ready() const { return false; }

@@ -13,30 +13,30 @@ namespace {
 int64_t choose_delay(SimulatedEnvironment& environment) {
   const DiskFaults& faults = environment.node().disk_faults;
   Random& random = environment.world().random();
-  if (random.chance(faults.slow)) return random.between(1, faults.slow_us_max);
-  return random.chance(faults.later) ? random.between(1, faults.latency_us_max) : 0;
+  if (random.chance(faults.slow)) return random.between(1, faults.max_slow_us);
+  return random.chance(faults.deferred) ? random.between(1, faults.max_latency_us) : 0;
 }
 
 template <class T = void>
-io_result<T> failed(int number, const char* operation, const std::string& subject) {
-  return fail(IoError{number, operation, subject});
+io_result<T> failed(int error_number, const char* operation, const std::string& subject) {
+  return fail(IoError{error_number, operation, subject});
 }
-io_result<> outcome_of(int number, const char* operation, const std::string& subject) {
-  if (number != 0) return failed(number, operation, subject);
+io_result<> errno_to_result(int error_number, const char* operation, const std::string& subject) {
+  if (error_number != 0) return failed(error_number, operation, subject);
   return {};
 }
 
 // Returns `outcome` after a delay. Directory operations take effect immediately; only their completion is delayed.
 template <class T>
-task<io_result<T>> give_later(io_result<T> outcome, int64_t delay_us) {
-  co_await later(delay_us);
+task<io_result<T>> complete_after(io_result<T> outcome, int64_t delay_us) {
+  co_await suspend_for_us(delay_us);
   co_return outcome;
 }
 template <class T>
-task<io_result<T>> give(SimulatedEnvironment& environment, io_result<T> outcome) {
+task<io_result<T>> maybe_delay(SimulatedEnvironment& environment, io_result<T> outcome) {
   const int64_t delay_us = choose_delay(environment);
   if (delay_us == 0) return ready(std::move(outcome));
-  return give_later(std::move(outcome), delay_us);
+  return complete_after(std::move(outcome), delay_us);
 }
 
 class SimulatedLock final : public FileLock {
@@ -58,61 +58,61 @@ task<io_result<FilePtr>> SimulatedFiles::open(std::string path, OpenMode mode) {
   Node& node = environment_.node();
   if (environment_.world().random().chance(node.disk_faults.no_descriptor)) {
     environment_.world().trace("open", path, static_cast<uint64_t>(mode), EMFILE);
-    return give(environment_, failed<FilePtr>(EMFILE, "open", path));
+    return maybe_delay(environment_, failed<FilePtr>(EMFILE, "open", path));
   }
   int error = node.disk.open(path, mode, environment_.wall_clock_ms(), inode);
   if (error == 0 && inode->is_directory) error = EISDIR;
   environment_.world().trace("open", path, static_cast<uint64_t>(mode), static_cast<uint64_t>(error));
-  if (error != 0) return give(environment_, failed<FilePtr>(error, "open", path));
-  return give(environment_, io_result<FilePtr>(std::make_shared<SimulatedFile>(
-                                environment_, std::move(path), std::move(inode), mode != OpenMode::read)));
+  if (error != 0) return maybe_delay(environment_, failed<FilePtr>(error, "open", path));
+  return maybe_delay(environment_, io_result<FilePtr>(std::make_shared<SimulatedFile>(
+                                       environment_, std::move(path), std::move(inode), mode != OpenMode::read)));
 }
 
 task<io_result<>> SimulatedFiles::rename(std::string from, std::string to) {
   const int error = environment_.node().disk.rename(from, to);
   environment_.world().trace("rename", from + " to " + to, static_cast<uint64_t>(error));
-  return give(environment_, outcome_of(error, "rename", from + " to " + to));
+  return maybe_delay(environment_, errno_to_result(error, "rename", from + " to " + to));
 }
 
 task<io_result<>> SimulatedFiles::remove(std::string path) {
   const int error = environment_.node().disk.remove(path);
   environment_.world().trace("remove", path, static_cast<uint64_t>(error));
-  return give(environment_, outcome_of(error, "remove", path));
+  return maybe_delay(environment_, errno_to_result(error, "remove", path));
 }
 
 task<io_result<>> SimulatedFiles::create_directories(std::string path) {
   const int error = environment_.node().disk.create_directories(path);
   environment_.world().trace("mkdir", path, static_cast<uint64_t>(error));
-  return give(environment_, outcome_of(error, "create", path));
+  return maybe_delay(environment_, errno_to_result(error, "create", path));
 }
 
 task<io_result<>> SimulatedFiles::sync_directory(std::string path) {
   // The sync takes effect only after the delay, so that a crash can interrupt it.
-  co_await later(choose_delay(environment_) + 1);
+  co_await suspend_for_us(choose_delay(environment_) + 1);
   if (environment_.world().random().chance(environment_.node().disk_faults.no_descriptor))
     co_return failed(EMFILE, "open", path);
   const int error = environment_.node().disk.sync_directory(path);
   environment_.world().trace("sync directory", path, static_cast<uint64_t>(error));
-  co_return outcome_of(error, "fsync", path);
+  co_return errno_to_result(error, "fsync", path);
 }
 
 task<io_result<std::vector<DirectoryEntry>>> SimulatedFiles::list(std::string path) {
   std::vector<DirectoryEntry> entries;
   if (const int error = environment_.node().disk.list(path, entries))
-    return give(environment_, failed<std::vector<DirectoryEntry>>(error, "list", path));
-  return give(environment_, io_result<std::vector<DirectoryEntry>>(std::move(entries)));
+    return maybe_delay(environment_, failed<std::vector<DirectoryEntry>>(error, "list", path));
+  return maybe_delay(environment_, io_result<std::vector<DirectoryEntry>>(std::move(entries)));
 }
 
 task<io_result<FileStatus>> SimulatedFiles::status(std::string path) {
   FileStatus status;
   if (const int error = environment_.node().disk.status(path, status))
-    return give(environment_, failed<FileStatus>(error, "stat", path));
-  return give(environment_, io_result<FileStatus>(status));
+    return maybe_delay(environment_, failed<FileStatus>(error, "stat", path));
+  return maybe_delay(environment_, io_result<FileStatus>(status));
 }
 
 task<io_result<>> SimulatedFiles::set_modified_ms(std::string path, int64_t modified_ms) {
-  return give(environment_, outcome_of(environment_.node().disk.set_modified_ms(path, modified_ms),
-                                       "set the modification time of", path));
+  return maybe_delay(environment_, errno_to_result(environment_.node().disk.set_modified_ms(path, modified_ms),
+                                                   "set the modification time of", path));
 }
 
 task<io_result<std::unique_ptr<FileLock>>> SimulatedFiles::lock(std::string path) {
@@ -120,58 +120,58 @@ task<io_result<std::unique_ptr<FileLock>>> SimulatedFiles::lock(std::string path
   Disk& disk = environment_.node().disk;
   InodePtr inode;
   if (const int error = disk.open(path, OpenMode::create, environment_.wall_clock_ms(), inode))
-    return give(environment_, failed<Lock>(error, "lock", path));
-  if (disk.locked.contains(inode.get())) return give(environment_, failed<Lock>(EWOULDBLOCK, "lock", path));
-  return give(environment_, io_result<Lock>(std::make_unique<SimulatedLock>(disk, std::move(inode))));
+    return maybe_delay(environment_, failed<Lock>(error, "lock", path));
+  if (disk.locked.contains(inode.get())) return maybe_delay(environment_, failed<Lock>(EWOULDBLOCK, "lock", path));
+  return maybe_delay(environment_, io_result<Lock>(std::make_unique<SimulatedLock>(disk, std::move(inode))));
 }
 
 task<io_result<DiskSpace>> SimulatedFiles::space(std::string path) {
   FileStatus status;
   Disk& disk = environment_.node().disk;
   if (const int error = disk.status(path, status))
-    return give(environment_, failed<DiskSpace>(error, "stat the file system of", path));
-  return give(environment_,
-              io_result<DiskSpace>(DiskSpace{.total_bytes = disk.capacity_bytes, .free_bytes = disk.free_bytes()}));
+    return maybe_delay(environment_, failed<DiskSpace>(error, "stat the file system of", path));
+  return maybe_delay(environment_, io_result<DiskSpace>(
+                                       DiskSpace{.total_bytes = disk.capacity_bytes, .free_bytes = disk.free_bytes()}));
 }
 
-io_result<size_t> SimulatedFile::read_now(uint64_t position, MutableByteView into) {
+io_result<size_t> SimulatedFile::read_now(uint64_t position, MutableByteView buffer) {
   if (environment_.world().random().chance(environment_.node().disk_faults.read_error))
     return failed<size_t>(EIO, "read", path_);
-  return Disk::read(*inode_, position, into);
+  return Disk::read(*inode_, position, buffer);
 }
 
-task<io_result<size_t>> SimulatedFile::read_at(uint64_t position, MutableByteView into) {
+task<io_result<size_t>> SimulatedFile::read_at(uint64_t position, MutableByteView buffer) {
   const int64_t delay_us = choose_delay(environment_);
-  if (delay_us == 0) return ready(read_now(position, into));
-  return read_later(position, into, delay_us);
+  if (delay_us == 0) return ready(read_now(position, buffer));
+  return read_later(position, buffer, delay_us);
 }
 
-task<io_result<size_t>> SimulatedFile::read_later(uint64_t position, MutableByteView into, int64_t delay_us) {
-  co_await later(delay_us);
-  co_return read_now(position, into);
+task<io_result<size_t>> SimulatedFile::read_later(uint64_t position, MutableByteView buffer, int64_t delay_us) {
+  co_await suspend_for_us(delay_us);
+  co_return read_now(position, buffer);
 }
 
 io_result<> SimulatedFile::write_now(uint64_t position, std::span<const ByteView> parts) {
   if (!writable_) return failed(EBADF, "write", path_);
   Node& node = environment_.node();
   World& world = environment_.world();
-  const bool breaks = world.random().chance(node.disk_faults.write_error);
+  const bool inject_error = world.random().chance(node.disk_faults.write_error);
   uint32_t crc = 0;
   const uint64_t start = position;
   for (ByteView part : parts) {
-    if (breaks && world.random().chance(0.5)) part = part.first(world.random().below(part.size() + 1));
+    if (inject_error && world.random().chance(0.5)) part = part.first(world.random().below(part.size() + 1));
     const int error = node.disk.write(*inode_, position, part, environment_.wall_clock_ms());
     crc = crc32c(part, crc);
     position += part.size();
-    if (world.random().chance(node.disk_faults.written_back)) Disk::sync(*inode_);
+    if (world.random().chance(node.disk_faults.early_writeback)) Disk::sync(*inode_);
     if (error != 0) {
       world.trace("write fails", path_, start, static_cast<uint64_t>(error));
       return failed(error, "write", path_);
     }
-    if (breaks && world.random().chance(0.5)) break;
+    if (inject_error && world.random().chance(0.5)) break;
   }
-  world.trace(breaks ? "torn write" : "write", path_, start, (position - start) << 32 | crc);
-  return outcome_of(breaks ? EIO : 0, "write", path_);
+  world.trace(inject_error ? "torn write" : "write", path_, start, (position - start) << 32 | crc);
+  return errno_to_result(inject_error ? EIO : 0, "write", path_);
 }
 
 task<io_result<>> SimulatedFile::write_at(uint64_t position, std::span<const ByteView> parts) {
@@ -180,37 +180,37 @@ task<io_result<>> SimulatedFile::write_at(uint64_t position, std::span<const Byt
   // The bytes reach the page cache at the start of the operation, at its end, or partly at each. A crash in between
   // exposes the difference.
   Random& random = environment_.world().random();
-  if (random.chance(0.4)) return answer_later(write_now(position, parts), delay_us);
-  if (random.chance(0.3)) write_some_now(position, parts);
+  if (random.chance(0.4)) return complete_later(write_now(position, parts), delay_us);
+  if (random.chance(0.3)) write_prefix_now(position, parts);
   return write_later(position, parts, delay_us);
 }
 
-void SimulatedFile::write_some_now(uint64_t position, std::span<const ByteView> parts) {
+void SimulatedFile::write_prefix_now(uint64_t position, std::span<const ByteView> parts) {
   if (!writable_) return;
   Node& node = environment_.node();
   size_t size = 0;
   for (const ByteView part : parts) size += part.size();
-  uint64_t left = environment_.world().random().below(size + 1);
-  environment_.world().trace("partial write", path_, position, left);
+  uint64_t remaining = environment_.world().random().below(size + 1);
+  environment_.world().trace("partial write", path_, position, remaining);
   for (ByteView part : parts) {
-    part = part.first(std::min<size_t>(part.size(), left));
+    part = part.first(std::min<size_t>(part.size(), remaining));
     if (node.disk.write(*inode_, position, part, environment_.wall_clock_ms()) != 0) return;
     position += part.size();
-    left -= part.size();
+    remaining -= part.size();
   }
 }
 
 task<io_result<>> SimulatedFile::write_later(uint64_t position, std::span<const ByteView> parts, int64_t delay_us) {
-  co_await later(delay_us);
+  co_await suspend_for_us(delay_us);
   co_return write_now(position, parts);
 }
 
-task<io_result<>> SimulatedFile::answer_later(io_result<> outcome, int64_t delay_us) {
-  co_await later(delay_us);
+task<io_result<>> SimulatedFile::complete_later(io_result<> outcome, int64_t delay_us) {
+  co_await suspend_for_us(delay_us);
   co_return outcome;
 }
 
-bool SimulatedFile::draw_failed_sync() {
+bool SimulatedFile::should_fail_sync() {
   DiskFaults& faults = environment_.node().disk_faults;
   const bool fails = environment_.world().random().chance(faults.sync_error);
   if (faults.fail_next_syncs == 0) return fails;
@@ -219,47 +219,49 @@ bool SimulatedFile::draw_failed_sync() {
 }
 
 task<io_result<>> SimulatedFile::sync() {
-  SyncUnderWay& sync = Disk::begin_sync(*inode_);
-  co_await later(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
-  const bool fails = draw_failed_sync();
-  environment_.world().trace(fails ? "sync fails" : "sync", path_, inode_->seen.size());
+  InFlightSync& sync = Disk::begin_sync(*inode_);
+  co_await suspend_for_us(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
+  const bool fails = should_fail_sync();
+  environment_.world().trace(fails ? "sync fails" : "sync", path_, inode_->cached.size());
   if (fails)
     Disk::fail_sync(*inode_, sync);
   else
     Disk::end_sync(*inode_, sync);
-  co_return outcome_of(fails ? EIO : 0, "fsync", path_);
+  co_return errno_to_result(fails ? EIO : 0, "fsync", path_);
 }
 
 // Also syncs directories. It persists their state at completion, which includes all changes made before the sync
 // started.
 task<io_result<>> SimulatedFile::sync_file_system() {
   Disk& disk = environment_.node().disk;
-  std::vector<std::pair<InodePtr, SyncUnderWay*>> under_way;
-  for (InodePtr& file : disk.every_file()) {
-    SyncUnderWay& sync = Disk::begin_sync(*file);
-    under_way.emplace_back(std::move(file), &sync);
+  std::vector<std::pair<InodePtr, InFlightSync*>> in_flight;
+  for (InodePtr& file : disk.all_files()) {
+    InFlightSync& sync = Disk::begin_sync(*file);
+    in_flight.emplace_back(std::move(file), &sync);
   }
-  co_await later(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
-  const bool fails = draw_failed_sync();
-  environment_.world().trace(fails ? "syncfs fails" : "syncfs", path_, under_way.size());
-  for (const auto& [file, sync] : under_way) {
+  co_await suspend_for_us(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
+  const bool fails = should_fail_sync();
+  environment_.world().trace(fails ? "syncfs fails" : "syncfs", path_, in_flight.size());
+  for (const auto& [file, sync] : in_flight) {
     if (fails)
       Disk::fail_sync(*file, *sync);
     else
       Disk::end_sync(*file, *sync);
   }
   if (!fails) disk.sync_all_directories();
-  co_return outcome_of(fails ? EIO : 0, "syncfs", path_);
+  co_return errno_to_result(fails ? EIO : 0, "syncfs", path_);
 }
 
 task<io_result<>> SimulatedFile::truncate(uint64_t size_bytes) {
   const int error = environment_.node().disk.truncate(*inode_, size_bytes, environment_.wall_clock_ms());
   environment_.world().trace("truncate", path_, size_bytes, static_cast<uint64_t>(error));
-  return give(environment_, outcome_of(error, "truncate", path_));
+  return maybe_delay(environment_, errno_to_result(error, "truncate", path_));
 }
 
-task<io_result<uint64_t>> SimulatedFile::size() { return give(environment_, io_result<uint64_t>(inode_->seen.size())); }
+task<io_result<uint64_t>> SimulatedFile::size() {
+  return maybe_delay(environment_, io_result<uint64_t>(inode_->cached.size()));
+}
 
-std::optional<FileStamp> SimulatedFile::stamp() const { return FileStamp{inode_->seen.size(), inode_->modified_ms}; }
+std::optional<FileStamp> SimulatedFile::stamp() const { return FileStamp{inode_->cached.size(), inode_->modified_ms}; }
 
 }  // namespace moldau::runtime::simulated

@@ -32,10 +32,12 @@ class SimulatedFile final : public File {
       : environment_(environment), path_(std::move(path)), inode_(std::move(inode)), writable_(writable) {}
 
   [[nodiscard]] const std::string& path() const override { return path_; }
-  task<io_result<size_t>> read_at(uint64_t position, MutableByteView into) override;
-  io_result<size_t> read_waiting(uint64_t position, MutableByteView into) override { return read_now(position, into); }
+  task<io_result<size_t>> read_at(uint64_t position, MutableByteView buffer) override;
+  io_result<size_t> read_blocking(uint64_t position, MutableByteView buffer) override {
+    return read_now(position, buffer);
+  }
   task<io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) override;
-  io_result<> write_waiting(uint64_t position, ByteView bytes) override { return write_now(position, {&bytes, 1}); }
+  io_result<> write_blocking(uint64_t position, ByteView bytes) override { return write_now(position, {&bytes, 1}); }
   task<io_result<>> sync() override;
   task<io_result<>> sync_file_system() override;
   task<io_result<>> truncate(uint64_t size_bytes) override;
@@ -45,13 +47,13 @@ class SimulatedFile final : public File {
   [[nodiscard]] const Inode& inode() const { return *inode_; }
 
  private:
-  io_result<size_t> read_now(uint64_t position, MutableByteView into);
-  void write_some_now(uint64_t position, std::span<const ByteView> parts);
+  io_result<size_t> read_now(uint64_t position, MutableByteView buffer);
+  void write_prefix_now(uint64_t position, std::span<const ByteView> parts);
   io_result<> write_now(uint64_t position, std::span<const ByteView> parts);
-  task<io_result<size_t>> read_later(uint64_t position, MutableByteView into, int64_t delay_us);
+  task<io_result<size_t>> read_later(uint64_t position, MutableByteView buffer, int64_t delay_us);
   task<io_result<>> write_later(uint64_t position, std::span<const ByteView> parts, int64_t delay_us);
-  [[nodiscard]] bool draw_failed_sync();
-  task<io_result<>> answer_later(io_result<> outcome, int64_t delay_us);
+  [[nodiscard]] bool should_fail_sync();
+  task<io_result<>> complete_later(io_result<> outcome, int64_t delay_us);
 
   SimulatedEnvironment& environment_;
   std::string path_;

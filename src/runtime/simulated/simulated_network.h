@@ -29,21 +29,21 @@ class SimulatedConnection final : public Connection {
       : environment_(environment), link_(std::move(link)), side_(side) {}
   ~SimulatedConnection() override;
 
-  task<io_result<size_t>> read(MutableByteView into) override;
+  task<io_result<size_t>> read(MutableByteView buffer) override;
   task<io_result<>> write(std::span<const OutputPart> parts) override;
   void close() override;
-  [[nodiscard]] const Address& peer() const override { return own().peer; }
-  [[nodiscard]] const Address& local() const override { return own().local; }
+  [[nodiscard]] const Address& peer() const override { return local_side().peer; }
+  [[nodiscard]] const Address& local() const override { return local_side().local; }
 
  private:
-  [[nodiscard]] Side& own() const { return link_->sides[static_cast<size_t>(side_)]; }
-  [[nodiscard]] Side& other() const { return link_->sides[static_cast<size_t>(1 - side_)]; }
+  [[nodiscard]] Side& local_side() const { return link_->sides[static_cast<size_t>(side_)]; }
+  [[nodiscard]] Side& remote_side() const { return link_->sides[static_cast<size_t>(1 - side_)]; }
   // The free space in the send window.
-  [[nodiscard]] uint64_t room_bytes() const;
+  [[nodiscard]] uint64_t free_window_bytes() const;
   [[nodiscard]] int state() const;  // 0, or the errno with which every further operation fails
   // Copies bytes of `part`, starting at `offset`, until `buffer` is full. Returns 0 if the file is too short.
-  [[nodiscard]] static size_t copy_part(const OutputPart& part, uint64_t offset, MutableByteView into);
-  [[nodiscard]] std::unexpected<IoError> error(int number, const char* operation) const;
+  [[nodiscard]] static size_t copy_part(const OutputPart& part, uint64_t offset, MutableByteView buffer);
+  [[nodiscard]] std::unexpected<IoError> error(int error_number, const char* operation) const;
 
   SimulatedEnvironment& environment_;
   LinkPtr link_;

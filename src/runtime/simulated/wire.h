@@ -26,14 +26,14 @@ class SimulatedShard;
 
 // May be changed at any time. Probabilities are per segment, read or connect.
 struct NetworkFaults {
-  int64_t latency_us_min = 20;
-  int64_t latency_us_max = 500;
+  int64_t min_latency_us = 20;
+  int64_t max_latency_us = 500;
   double slow = 0.005;  // a segment is lost and retransmitted
-  int64_t slow_us_max = 300'000;
+  int64_t max_slow_us = 300'000;
   double short_read = 0.3;             // a read returns fewer bytes than have arrived
   double reset = 0;                    // a segment breaks its connection
   double refuse = 0;                   // a connect is refused although there is a listener
-  double off = 0.5;                    // a stopped node is powered off, so a connect times out instead of being refused
+  double powered_off = 0.5;            // a stopped node is powered off, so a connect times out instead of being refused
   uint64_t window_bytes = 128 * 1024;  // bytes in flight or unread, per direction
 };
 
@@ -41,23 +41,23 @@ struct NetworkFaults {
 struct Side {
   Address local;
   Address peer;
-  uint64_t life = 0;
+  uint64_t incarnation = 0;
   SimulatedShard* shard = nullptr;
   bool closed = false;  // by its owner, or because the owner's process ended
   int error = 0;        // an error has arrived: every operation fails with it
-  bool ended = false;   // EOF has arrived from the peer
-  Bytes arrived;
-  size_t taken = 0;  // bytes of `received` already read
+  bool eof = false;     // EOF has arrived from the peer
+  Bytes received;
+  size_t read_position = 0;  // bytes of `received` already read
   struct Segment {
     int64_t due_us;
     Bytes bytes;  // empty: end of stream
   };
-  std::deque<Segment> coming;
-  uint64_t coming_bytes = 0;
+  std::deque<Segment> in_flight;
+  uint64_t in_flight_bytes = 0;
   std::coroutine_handle<> reader;
   std::coroutine_handle<> writer;
 
-  [[nodiscard]] uint64_t unread_bytes() const { return arrived.size() - taken; }
+  [[nodiscard]] uint64_t unread_bytes() const { return received.size() - read_position; }
 };
 
 struct Link {
@@ -69,15 +69,15 @@ using LinkPtr = std::shared_ptr<Link>;
 
 struct ListenerState {
   Address address;
-  uint64_t life = 0;
+  uint64_t incarnation = 0;
   Network::Serve serve;
-  Shard* home = nullptr;  // the shard that called listen()
+  Shard* listener_shard = nullptr;  // the shard that called listen()
   Admission* admission = nullptr;
-  struct Waiting {
+  struct PendingConnection {
     std::unique_ptr<Connection> connection;
     Shard* shard;  // its destination
   };
-  std::deque<Waiting> waiting;  // connected, but not yet accepted
+  std::deque<PendingConnection> backlog;  // connected, but not yet accepted
   size_t next_shard = 0;
   bool closed = false;
 };
@@ -88,8 +88,8 @@ class Wire {
 
   NetworkFaults faults;
   // Overrides the latency and reset probability for traffic from one host to another, until it is healed.
-  void set_faults(const std::string& from, const std::string& to, const NetworkFaults& own) {
-    own_faults_.insert_or_assign({from, to}, own);
+  void set_faults(const std::string& from, const std::string& to, const NetworkFaults& overrides) {
+    fault_overrides_.insert_or_assign({from, to}, overrides);
   }
 
   // Blocks all traffic from one host to another, until it is healed.
@@ -107,10 +107,10 @@ class Wire {
   }
   // Routes new connections from one host to another to `actual` instead, like a stale DNS entry, until
   // clear_misdirections().
-  void misdirect(const std::string& from, const std::string& to, const std::string& instead) {
-    misdirected_.insert_or_assign({from, to}, instead);
+  void misdirect(const std::string& from, const std::string& to, const std::string& actual) {
+    misdirected_.insert_or_assign({from, to}, actual);
   }
-  void direct_right() { misdirected_.clear(); }
+  void clear_misdirections() { misdirected_.clear(); }
   [[nodiscard]] std::string destination(const std::string& from, const std::string& to) const {
     const auto found = misdirected_.find({from, to});
     return found == misdirected_.end() ? to : found->second;
@@ -123,16 +123,16 @@ class Wire {
   int listen(std::shared_ptr<ListenerState> listener);
   void unlisten(ListenerState& listener);
   [[nodiscard]] std::shared_ptr<ListenerState> listener_at(const Address& address) const;
-  LinkPtr connect(uint64_t client_life, SimulatedShard& client_shard, const std::string& client_host,
+  LinkPtr connect(uint64_t client_incarnation, SimulatedShard& client_shard, const std::string& client_host,
                   ListenerState& listener);
   // Sends bytes (empty: end of stream) to the other side.
   void send(const LinkPtr& link, int from_side, Bytes bytes);
   void close(const LinkPtr& link, int side);
   void break_link(const LinkPtr& link);
   // Called when `side` has read data; lets its peer send more.
-  void tell_room(const LinkPtr& link, int side);
+  void send_window_update(const LinkPtr& link, int side);
   // Closes all connections and listeners of a process that has ended.
-  void end_of(uint64_t life);
+  void on_process_exit(uint64_t incarnation);
   [[nodiscard]] int64_t choose_latency() { return choose_latency(faults); }
   [[nodiscard]] int64_t choose_latency(const std::string& from, const std::string& to) {
     return choose_latency(faults_of(from, to));
@@ -141,7 +141,7 @@ class Wire {
  private:
   using Direction = std::pair<std::string, std::string>;  // from one host to another
   [[nodiscard]] const NetworkFaults& faults_of(const std::string& from, const std::string& to) const;
-  [[nodiscard]] int64_t choose_latency(const NetworkFaults& of);
+  [[nodiscard]] int64_t choose_latency(const NetworkFaults& link_faults);
   void resume_deliveries();
   void pump(const LinkPtr& link, int to_side);
   void schedule_pump(const LinkPtr& link, int to_side, int64_t delay_us);
@@ -151,7 +151,7 @@ class Wire {
   World& world_;
   std::set<Direction> blocked_;
   std::map<Direction, std::string> misdirected_;
-  std::map<Direction, NetworkFaults> own_faults_;
+  std::map<Direction, NetworkFaults> fault_overrides_;
   std::map<std::pair<std::string, uint16_t>, std::shared_ptr<ListenerState>> listeners_;
   std::map<uint64_t, LinkPtr> links_;
   uint64_t next_link_ = 1;

@@ -22,7 +22,7 @@ std::vector<std::unique_ptr<SimulatedEnvironment>>& graveyard() {
 World::World(uint64_t seed) : seed_(seed), random_(seed), trace_hash_(Random::mix(seed)), wire_(*this) {}
 
 World::~World() {
-  for (auto& [life, environment] : running_) {
+  for (auto& [incarnation, environment] : running_) {
     if (environment->has_ended())
       environment.reset();
     else
@@ -42,44 +42,44 @@ Node* World::node_of(std::string_view host) const {
   return nullptr;
 }
 
-SimulatedEnvironment* World::environment_of(uint64_t life) const {
-  const auto found = running_.find(life);
+SimulatedEnvironment* World::environment_of(uint64_t incarnation) const {
+  const auto found = running_.find(incarnation);
   return found == running_.end() ? nullptr : found->second.get();
 }
 
 void World::boot(Node& node, Main main) {
   MOLDAU_ASSERT_MSG(!node.is_running(), "the node is already running");
-  const uint64_t life = next_life_++;
+  const uint64_t incarnation = next_incarnation_++;
   ++node.boots_;
-  trace("boot", node.host, life);
-  auto environment =
-      std::make_unique<SimulatedEnvironment>(*this, node, life, node.shards_, Random::mix(seed_ ^ Random::mix(life)));
+  trace("boot", node.host, incarnation);
+  auto environment = std::make_unique<SimulatedEnvironment>(*this, node, incarnation, node.shards_,
+                                                            Random::mix(seed_ ^ Random::mix(incarnation)));
   node.environment_ = environment.get();
   environment->start(std::move(main));
-  running_[life] = std::move(environment);
+  running_[incarnation] = std::move(environment);
 }
 
-void World::end(Node& node) {
+void World::terminate_process(Node& node) {
   SimulatedEnvironment* const environment = std::exchange(node.environment_, nullptr);
   MOLDAU_ASSERT_MSG(environment != nullptr, "the node is not running");
   MOLDAU_ASSERT_MSG(Shard::current_or_null() == nullptr, "a node can be terminated only from outside all shards");
-  const uint64_t life = environment->life();
-  wire_.end_of(life);
-  graveyard().push_back(std::move(running_[life]));
-  running_.erase(life);
+  const uint64_t incarnation = environment->incarnation();
+  wire_.on_process_exit(incarnation);
+  graveyard().push_back(std::move(running_[incarnation]));
+  running_.erase(incarnation);
 }
 
 void World::crash(Node& node) {
   trace("crash", node.host);
-  end(node);
+  terminate_process(node);
   node.disk.crash(random_);
   node.powered_since_us_ = now_us_;
 }
 
 void World::kill(Node& node) {
   trace("kill", node.host);
-  end(node);
-  node.disk.end_of_process();
+  terminate_process(node);
+  node.disk.on_process_exit();
 }
 
 void World::replace_disk(Node& node) {
@@ -94,39 +94,41 @@ void World::pause(Node& node, int64_t duration_us) {
   node.environment_->paused_until_us = now_us_ + duration_us;
 }
 
-void World::trace(std::string_view what, std::string_view subject, uint64_t a, uint64_t b) {
+void World::trace(std::string_view event, std::string_view subject, uint64_t a, uint64_t b) {
   ++events_;
-  const auto stir = [this](uint64_t value) { trace_hash_ = Random::mix(trace_hash_ ^ value) + 0x9E3779B97F4A7C15ULL; };
-  stir(static_cast<uint64_t>(now_us_));
-  stir(static_cast<uint64_t>(crc32c(as_bytes(what))) << 32 | crc32c(as_bytes(subject)));
-  stir(a);
-  stir(b);
-  if (trace_sink_) trace_sink_(fmt::format("{:>12} {} {} {:x} {:x}", now_us_, what, subject, a, b));
+  const auto hash_combine = [this](uint64_t value) {
+    trace_hash_ = Random::mix(trace_hash_ ^ value) + 0x9E3779B97F4A7C15ULL;
+  };
+  hash_combine(static_cast<uint64_t>(now_us_));
+  hash_combine(static_cast<uint64_t>(crc32c(as_bytes(event))) << 32 | crc32c(as_bytes(subject)));
+  hash_combine(a);
+  hash_combine(b);
+  if (trace_sink_) trace_sink_(fmt::format("{:>12} {} {} {:x} {:x}", now_us_, event, subject, a, b));
 }
 
-void World::schedule(int64_t delay_us, uint64_t life, Job job) {
-  queue_.push_back({now_us_ + std::max<int64_t>(delay_us, 0), next_sequence_++, life, std::move(job)});
-  std::push_heap(queue_.begin(), queue_.end(), later);
+void World::schedule(int64_t delay_us, uint64_t incarnation, Job job) {
+  queue_.push_back({now_us_ + std::max<int64_t>(delay_us, 0), next_sequence_++, incarnation, std::move(job)});
+  std::push_heap(queue_.begin(), queue_.end(), is_later);
 }
 
 bool World::step() {
   if (run_due_event()) return true;
   if (run_one_shard()) return true;
-  return pass_time();
+  return advance_time();
 }
 
 bool World::run_due_event() {
   if (queue_.empty() || queue_.front().at_us > now_us_) return false;
-  std::pop_heap(queue_.begin(), queue_.end(), later);
+  std::pop_heap(queue_.begin(), queue_.end(), is_later);
   Event event = std::move(queue_.back());
   queue_.pop_back();
-  if (event.life == 0 || environment_of(event.life) != nullptr) event.job();
+  if (event.incarnation == 0 || environment_of(event.incarnation) != nullptr) event.job();
   return true;
 }
 
 bool World::run_one_shard() {
   std::vector<std::pair<SimulatedEnvironment*, SimulatedShard*>> runnable;
-  for (const auto& [life, environment] : running_) {
+  for (const auto& [incarnation, environment] : running_) {
     if (environment->paused_until_us > now_us_) continue;
     for (const auto& shard : environment->simulated_shards())
       if (shard->has_ready() || shard->next_deadline_us() <= now_us_)
@@ -142,16 +144,16 @@ bool World::run_one_shard() {
   if (environment->has_ended()) {
     trace("end", environment->node().host);
     environment->node().environment_ended();
-    environment->node().disk.end_of_process();
-    wire_.end_of(environment->life());
-    running_.erase(environment->life());
+    environment->node().disk.on_process_exit();
+    wire_.on_process_exit(environment->incarnation());
+    running_.erase(environment->incarnation());
   }
   return true;
 }
 
-bool World::pass_time() {
+bool World::advance_time() {
   int64_t next_us = queue_.empty() ? INT64_MAX : queue_.front().at_us;
-  for (const auto& [life, environment] : running_) {
+  for (const auto& [incarnation, environment] : running_) {
     for (const auto& shard : environment->simulated_shards()) {
       const int64_t due_us = shard->has_ready() ? now_us_ : shard->next_deadline_us();
       if (due_us != INT64_MAX) next_us = std::min(next_us, std::max(due_us, environment->paused_until_us));
@@ -171,9 +173,9 @@ bool World::run_until(const std::function<bool()>& done, int64_t limit_us) {
 }
 
 void World::run_for(int64_t duration_us) {
-  bool over = false;
-  after(duration_us, [&over] { over = true; });
-  while (!over && step()) {
+  bool elapsed = false;
+  after(duration_us, [&elapsed] { elapsed = true; });
+  while (!elapsed && step()) {
   }
 }
 

@@ -30,17 +30,17 @@ class SimulatedEnvironment;
 
 // The behavior of a node's disk; may be changed at any time. Probabilities are per operation.
 struct DiskFaults {
-  double later = 0.5;  // the operation completes in a later turn
-  int64_t latency_us_max = 1000;
+  double deferred = 0.5;  // the operation completes in a later turn
+  int64_t max_latency_us = 1000;
   double slow = 0.002;
-  int64_t slow_us_max = 200'000;
-  int64_t sync_us = 0;       // additional latency of each file sync
-  double no_descriptor = 0;  // EMFILE from opening a file or syncing a directory, which then has no effect
-  double read_error = 0;     // EIO
-  double write_error = 0;    // EIO, after writing some of the bytes
-  double written_back = 0;   // the kernel writes the file back right after a write, without a sync
-  double sync_error = 0;     // EIO; the dirty data never reaches stable storage
-  int fail_next_syncs = 0;   // number of syncs that will fail, starting now
+  int64_t max_slow_us = 200'000;
+  int64_t sync_us = 0;         // additional latency of each file sync
+  double no_descriptor = 0;    // EMFILE from opening a file or syncing a directory, which then has no effect
+  double read_error = 0;       // EIO
+  double write_error = 0;      // EIO, after writing some of the bytes
+  double early_writeback = 0;  // the kernel writes the file back right after a write, without a sync
+  double sync_error = 0;       // EIO; the dirty data never reaches stable storage
+  int fail_next_syncs = 0;     // number of syncs that will fail, starting now
 };
 
 // A machine: the state that outlives its process.
@@ -55,7 +55,7 @@ class Node {
   AlarmLevel memory_alarm = AlarmLevel::none;
   size_t memory_limit_bytes = size_t{16} << 30;  // as the system reports it
   // Handles all outgoing HTTP requests; if null, they fail.
-  std::function<result<WebAnswer, std::string>(const WebRequest&)> web;
+  std::function<result<WebResponse, std::string>(const WebRequest&)> web_handler;
 
   [[nodiscard]] bool is_running() const { return environment_ != nullptr; }
   // Null while it is not running.
@@ -122,34 +122,34 @@ class World {
   int64_t off_shard_ms = 0;                  // how long such a job takes
 
   // For simulator components: adds an event to the trace.
-  void trace(std::string_view what, std::string_view subject, uint64_t a = 0, uint64_t b = 0);
+  void trace(std::string_view event, std::string_view subject, uint64_t a = 0, uint64_t b = 0);
   // For simulator components: schedules a job for the process with this incarnation (0: none). The job is dropped if
   // that process has exited.
-  void schedule(int64_t delay_us, uint64_t life, Job job);
+  void schedule(int64_t delay_us, uint64_t incarnation, Job job);
   // The running environment with this incarnation, or null.
-  [[nodiscard]] SimulatedEnvironment* environment_of(uint64_t life) const;
+  [[nodiscard]] SimulatedEnvironment* environment_of(uint64_t incarnation) const;
   [[nodiscard]] Node* node_of(std::string_view host) const;
 
  private:
   struct Event {
     int64_t at_us;
     uint64_t sequence;
-    uint64_t life;
+    uint64_t incarnation;
     Job job;
   };
-  static bool later(const Event& a, const Event& b) {
+  static bool is_later(const Event& a, const Event& b) {
     return a.at_us != b.at_us ? a.at_us > b.at_us : a.sequence > b.sequence;
   }
   bool run_due_event();
   bool run_one_shard();
-  bool pass_time();
-  void end(Node& node);
+  bool advance_time();
+  void terminate_process(Node& node);
 
   uint64_t seed_;
   Random random_;
   int64_t now_us_ = 1'000'000;
   uint64_t next_sequence_ = 0;
-  uint64_t next_life_ = 1;
+  uint64_t next_incarnation_ = 1;
   uint64_t trace_hash_ = 0;
   uint64_t events_ = 0;
   const Node* current_node_ = nullptr;

@@ -50,16 +50,16 @@ task<void> echo_server(Environment& environment) {
 const Address server_address{"server", 9092};
 
 // Admits one connection at a time.
-struct OnePlace final : Admission {
+struct SingleSlotAdmission final : Admission {
   bool taken = false;
   Listener* listener = nullptr;
 
-  int64_t wait_us() override { return taken ? until_told : 0; }
+  int64_t wait_us() override { return taken ? until_notified : 0; }
   std::shared_ptr<void> admit(const Address&) override {
     taken = true;
-    return std::shared_ptr<void>(this, [](OnePlace* self) {
+    return std::shared_ptr<void>(this, [](SingleSlotAdmission* self) {
       self->taken = false;
-      self->listener->look_again();
+      self->listener->recheck_admission();
     });
   }
 };
@@ -68,15 +68,15 @@ TEST(World, admission_delays_a_connection_until_another_one_closes) {
   World world(3);
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
-  OnePlace place;
+  SingleSlotAdmission admission;
   std::vector<ConnectionPtr> accepted;
   bool freed = false;
   bool done = false;
   world.boot(server, [&](Environment& environment) -> task<void> {
     const auto listener = *environment.network().listen(
         {"", 9092}, [&](ConnectionPtr connection) { accepted.push_back(std::move(connection)); },
-        {.admission = &place});
-    place.listener = listener.get();
+        {.admission = &admission});
+    admission.listener = listener.get();
     while (accepted.empty()) co_await sleep_ms(1);
     co_await sleep_ms(1000);
     EXPECT_EQ(accepted.size(), 1u);
@@ -95,38 +95,38 @@ TEST(World, admission_delays_a_connection_until_another_one_closes) {
   EXPECT_TRUE(world.run_until([&] { return done; }, 10 * second_us));
 }
 
-struct Talk {
+struct EchoStats {
   int done = 0;
   int errors = 0;
 };
-task<void> echo_client(Environment& environment, Talk& talk, int rounds, size_t size) {
+task<void> echo_client(Environment& environment, EchoStats& stats, int rounds, size_t size) {
   for (int i = 0; i < rounds; ++i) {
     auto connection = co_await environment.network().connect(server_address, 3000);
     if (!connection) {
-      ++talk.errors;
+      ++stats.errors;
       continue;
     }
     const std::string text(size, static_cast<char>('a' + i % 26));
     if (!co_await write_text(**connection, text) || co_await read_some(**connection, size) != text)
-      ++talk.errors;
+      ++stats.errors;
     else
-      ++talk.done;
+      ++stats.done;
   }
 }
 
 struct Result {
   uint64_t hash;
   uint64_t events;
-  Talk talk;
+  EchoStats stats;
 };
-Result run_talk(uint64_t seed, double reset = 0) {
+Result run_echo_scenario(uint64_t seed, double reset = 0) {
   World world(seed);
   world.wire().faults.reset = reset;
   Node& server = world.add_node("server", 4);
   Node& client = world.add_node("client", 2);
   world.boot(server, echo_server);
   Result result{};
-  world.boot(client, [&](Environment& environment) { return echo_client(environment, result.talk, 30, 3000); });
+  world.boot(client, [&](Environment& environment) { return echo_client(environment, result.stats, 30, 3000); });
   EXPECT_TRUE(world.run_until([&] { return !client.is_running(); }, 600 * second_us));
   result.hash = world.trace_hash();
   result.events = world.events();
@@ -135,19 +135,19 @@ Result run_talk(uint64_t seed, double reset = 0) {
 
 TEST(World, connections_preserve_byte_order_despite_delays) {
   for (uint64_t seed = 0; seed < 20; ++seed) {
-    const Result result = run_talk(seed);
-    EXPECT_EQ(result.talk.done, 30);
-    EXPECT_EQ(result.talk.errors, 0);
+    const Result result = run_echo_scenario(seed);
+    EXPECT_EQ(result.stats.done, 30);
+    EXPECT_EQ(result.stats.errors, 0);
   }
 }
 
 TEST(World, trace_is_determined_by_seed) {
   for (uint64_t seed = 0; seed < 10; ++seed) {
-    const Result first = run_talk(seed, 0.01);
-    const Result again = run_talk(seed, 0.01);
+    const Result first = run_echo_scenario(seed, 0.01);
+    const Result again = run_echo_scenario(seed, 0.01);
     EXPECT_EQ(first.hash, again.hash);
     EXPECT_EQ(first.events, again.events);
-    EXPECT_NE(first.hash, run_talk(seed + 1000, 0.01).hash);
+    EXPECT_NE(first.hash, run_echo_scenario(seed + 1000, 0.01).hash);
   }
 }
 
@@ -155,17 +155,17 @@ TEST(World, broken_connections_are_seen_as_errors) {
   int done = 0;
   int errors = 0;
   for (uint64_t seed = 0; seed < 20; ++seed) {
-    const Result result = run_talk(seed, 0.02);
-    done += result.talk.done;
-    errors += result.talk.errors;
-    EXPECT_EQ(result.talk.done + result.talk.errors, 30);
+    const Result result = run_echo_scenario(seed, 0.02);
+    done += result.stats.done;
+    errors += result.stats.errors;
+    EXPECT_EQ(result.stats.done + result.stats.errors, 30);
   }
   EXPECT_GT(done, 100);
   EXPECT_GT(errors, 20);
 }
 
 TEST(World, a_broken_connection_delivers_only_a_prefix_of_the_bytes_sent) {
-  int cut = 0;
+  int truncated = 0;
   for (uint64_t seed = 0; seed < 50; ++seed) {
     World world(seed);
     world.wire().faults.reset = 0.02;
@@ -182,18 +182,18 @@ TEST(World, a_broken_connection_delivers_only_a_prefix_of_the_bytes_sent) {
       co_await sleep_ms(10'000);
       co_await sending.join();
     });
-    std::string got;
+    std::string received;
     world.boot(client, [&](Environment& environment) -> task<void> {
       const auto connection = co_await environment.network().connect(server_address, 3000);
-      if (connection) got = co_await read_some(**connection, 400);
+      if (connection) received = co_await read_some(**connection, 400);
     });
     EXPECT_TRUE(world.run_until([&] { return !client.is_running(); }, 60 * second_us));
     std::string sent;
     for (int i = 0; i < 100; ++i) sent += fmt::format("{:03};", i);
-    EXPECT_TRUE(sent.starts_with(got)) << "seed " << seed << ": " << got;
-    if (got.size() < sent.size()) ++cut;
+    EXPECT_TRUE(sent.starts_with(received)) << "seed " << seed << ": " << received;
+    if (received.size() < sent.size()) ++truncated;
   }
-  EXPECT_GT(cut, 10);
+  EXPECT_GT(truncated, 10);
 }
 
 TEST(World, a_large_write_waits_for_a_slow_reader) {
@@ -201,29 +201,29 @@ TEST(World, a_large_write_waits_for_a_slow_reader) {
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
   bool written = false;
-  size_t got = 0;
+  size_t received = 0;
   ConnectionPtr accepted;
   world.boot(server, [&](Environment& environment) -> task<void> {
-    Signal came;
+    Signal on_accept;
     const auto listener = *environment.network().listen({"", 9092}, [&](ConnectionPtr connection) {
       accepted = std::move(connection);
-      came.notify_all();
+      on_accept.notify_all();
     });
-    co_await came.wait();
+    co_await on_accept.wait();
     co_await sleep_ms(2000);
     EXPECT_FALSE(written);  // the window is smaller than the data
-    got = (co_await read_some(*accepted, 1 << 20)).size();
+    received = (co_await read_some(*accepted, 1 << 20)).size();
     accepted.reset();
   });
   world.boot(client, [&](Environment& environment) -> task<void> {
     const auto connection = *co_await environment.network().connect(server_address, 3000);
     EXPECT_TRUE(co_await write_text(*connection, std::string(1 << 20, 'x')));
     written = true;
-    std::byte one[1];
-    EXPECT_EQ(*co_await connection->read(one), 0u);
+    std::byte single_byte[1];
+    EXPECT_EQ(*co_await connection->read(single_byte), 0u);
   });
   EXPECT_TRUE(world.run_until([&] { return !server.is_running() && !client.is_running(); }, 600 * second_us));
-  EXPECT_EQ(got, size_t{1} << 20);
+  EXPECT_EQ(received, size_t{1} << 20);
 }
 
 TEST(World, connect_reports_refused_unreachable_and_timed_out) {
@@ -249,17 +249,17 @@ TEST(World, network_partition_delays_bytes_until_healed) {
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
   world.boot(server, echo_server);
-  int64_t answered_us = 0;
+  int64_t response_time_us = 0;
   world.boot(client, [&](Environment& environment) -> task<void> {
     const auto connection = *co_await environment.network().connect(server_address, 3000);
     world.wire().block_both("client", "server");
     world.after(20 * second_us, [&] { world.wire().heal(); });
     EXPECT_TRUE(co_await write_text(*connection, "hello"));
     EXPECT_EQ(co_await read_some(*connection, 5), "hello");
-    answered_us = Shard::current().now_us();
+    response_time_us = Shard::current().now_us();
   });
   EXPECT_TRUE(world.run_until([&] { return !client.is_running(); }, 60 * second_us));
-  EXPECT_GT(answered_us, 20 * second_us);
+  EXPECT_GT(response_time_us, 20 * second_us);
 }
 
 TEST(World, directions_heal_independently) {
@@ -267,7 +267,7 @@ TEST(World, directions_heal_independently) {
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
   world.boot(server, echo_server);
-  int64_t answered_us = 0;
+  int64_t response_time_us = 0;
   world.boot(client, [&](Environment& environment) -> task<void> {
     const auto connection = *co_await environment.network().connect(server_address, 3000);
     world.wire().block_both("client", "server");
@@ -275,10 +275,10 @@ TEST(World, directions_heal_independently) {
     world.after(10 * second_us, [&] { world.wire().heal("server", "client"); });
     EXPECT_TRUE(co_await write_text(*connection, "hello"));
     EXPECT_EQ(co_await read_some(*connection, 5), "hello");
-    answered_us = Shard::current().now_us();
+    response_time_us = Shard::current().now_us();
   });
   EXPECT_TRUE(world.run_until([&] { return !client.is_running(); }, 60 * second_us));
-  EXPECT_GT(answered_us, 10 * second_us);
+  EXPECT_GT(response_time_us, 10 * second_us);
 }
 
 TEST(World, a_single_direction_can_be_slow) {
@@ -286,24 +286,24 @@ TEST(World, a_single_direction_can_be_slow) {
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
   world.boot(server, echo_server);
-  std::vector<int64_t> took_us;
+  std::vector<int64_t> latencies_us;
   world.boot(client, [&](Environment& environment) -> task<void> {
     const auto connection = *co_await environment.network().connect(server_address, 3000);
     for (int i = 0; i < 3; ++i) {
       if (i == 1)
-        world.wire().set_faults("server", "client", {.latency_us_min = 5 * second_us, .latency_us_max = 6 * second_us});
+        world.wire().set_faults("server", "client", {.min_latency_us = 5 * second_us, .max_latency_us = 6 * second_us});
       if (i == 2) world.wire().heal("server", "client");
       const int64_t start_us = Shard::current().now_us();
       EXPECT_TRUE(co_await write_text(*connection, "hello"));
       EXPECT_EQ(co_await read_some(*connection, 5), "hello");
-      took_us.push_back(Shard::current().now_us() - start_us);
+      latencies_us.push_back(Shard::current().now_us() - start_us);
     }
   });
   EXPECT_TRUE(world.run_until([&] { return !client.is_running(); }, 60 * second_us));
-  ASSERT_EQ(took_us.size(), 3u);
-  EXPECT_LT(took_us[0], second_us);
-  EXPECT_GE(took_us[1], 5 * second_us);
-  EXPECT_LT(took_us[2], second_us);
+  ASSERT_EQ(latencies_us.size(), 3u);
+  EXPECT_LT(latencies_us[0], second_us);
+  EXPECT_GE(latencies_us[1], 5 * second_us);
+  EXPECT_LT(latencies_us[2], second_us);
 }
 
 TEST(World, after_a_crash_peers_see_a_reset_and_the_next_boot_serves_again) {
@@ -312,7 +312,7 @@ TEST(World, after_a_crash_peers_see_a_reset_and_the_next_boot_serves_again) {
     Node& server = world.add_node("server", 2);
     Node& client = world.add_node("client");
     world.boot(server, echo_server);
-    bool cut_off = false;
+    bool was_reset = false;
     bool served_again = false;
     world.boot(client, [&](Environment& environment) -> task<void> {
       {
@@ -323,8 +323,8 @@ TEST(World, after_a_crash_peers_see_a_reset_and_the_next_boot_serves_again) {
           world.crash(server);
           world.after(second_us, [&] { world.boot(server, echo_server); });
         });
-        std::byte one[1];
-        cut_off = (co_await connection->read(one)).error().error_number == ECONNRESET;
+        std::byte single_byte[1];
+        was_reset = (co_await connection->read(single_byte)).error().error_number == ECONNRESET;
       }
       while (true) {
         auto connection = co_await environment.network().connect(server_address, 3000);
@@ -335,36 +335,36 @@ TEST(World, after_a_crash_peers_see_a_reset_and_the_next_boot_serves_again) {
       }
     });
     EXPECT_TRUE(world.run_until([&] { return !client.is_running(); }, 60 * second_us));
-    EXPECT_TRUE(cut_off);
+    EXPECT_TRUE(was_reset);
     EXPECT_TRUE(served_again);
     EXPECT_EQ(server.boots(), 2);
   }
 }
 
 // Counts destructor calls, to verify that a crash runs none.
-struct Mark {
+struct DestructorCounter {
   int* count;
-  ~Mark() { ++*count; }
+  ~DestructorCounter() { ++*count; }
 };
 TEST(World, crash_runs_no_destructors_or_pending_jobs) {
   World world(3);
   Node& node = world.add_node("node", 2);
   int destroyed = 0;
   int woken = 0;
-  auto waits = [&](Environment& environment) -> task<void> {
-    const Mark mark{&destroyed};
+  auto sleeper = [&](Environment& environment) -> task<void> {
+    const DestructorCounter counter{&destroyed};
     environment.shards()[1]->post([&woken] { ++woken; });
     co_await sleep_ms(1000);
     ++woken;
   };
-  world.boot(node, waits);
+  world.boot(node, sleeper);
   world.run_for(second_us / 2);
   EXPECT_EQ(woken, 1);
   world.crash(node);
   world.run_for(10 * second_us);
   EXPECT_EQ(woken, 1);
   EXPECT_EQ(destroyed, 0);
-  world.boot(node, waits);
+  world.boot(node, sleeper);
   EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * second_us));
   EXPECT_EQ(destroyed, 1);
 }
@@ -433,14 +433,14 @@ TEST(World, synced_directories_survive_every_crash) {
   for (uint64_t seed = 0; seed < 50; ++seed) {
     World world(seed);
     Node& node = world.add_node("node");
-    bool made = false;
+    bool created = false;
     world.boot(node, [&](Environment& environment) -> task<void> {
       EXPECT_TRUE(co_await make_directories(environment.files(), "/a/b/c/"));
       EXPECT_TRUE(co_await make_directories(environment.files(), "/a/b"));
-      made = true;
+      created = true;
       co_await sleep_ms(1'000'000);
     });
-    EXPECT_TRUE(world.run_until([&] { return made; }, 60 * second_us));
+    EXPECT_TRUE(world.run_until([&] { return created; }, 60 * second_us));
     world.crash(node);
     InodePtr found;
     EXPECT_EQ(node.disk.find("a/b/c", found), 0);
@@ -482,19 +482,19 @@ TEST(World, tracks_current_node) {
 TEST(World, file_operations_complete_inline_or_later) {
   World world(6);
   Node& node = world.add_node("node");
-  int at_once = 0;
-  int later_on = 0;
+  int immediate = 0;
+  int deferred = 0;
   world.boot(node, [&](Environment& environment) -> task<void> {
     const FilePtr file = *co_await environment.files().open("f", OpenMode::create);
     for (int i = 0; i < 100; ++i) {
       const int64_t before_us = Shard::current().now_us();
       co_await file->size();
-      ++(Shard::current().now_us() == before_us ? at_once : later_on);
+      ++(Shard::current().now_us() == before_us ? immediate : deferred);
     }
   });
   EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * second_us));
-  EXPECT_GT(at_once, 20);
-  EXPECT_GT(later_on, 20);
+  EXPECT_GT(immediate, 20);
+  EXPECT_GT(deferred, 20);
 }
 
 TEST(World, paused_node_stalls_and_wall_clock_can_jump) {
@@ -526,20 +526,20 @@ TEST(World, sends_file_ranges_over_connections) {
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
   world.boot(server, [&](Environment& environment) -> task<void> {
-    Signal came;
+    Signal on_accept;
     ConnectionPtr accepted;
     const auto listener = *environment.network().listen({"", 9092}, [&](ConnectionPtr connection) {
       accepted = std::move(connection);
-      came.notify_all();
+      on_accept.notify_all();
     });
     const FilePtr file = *co_await environment.files().open("f", OpenMode::create);
     const ByteView bytes[] = {as_bytes("0123456789")};
     EXPECT_TRUE(co_await file->write_at(0, bytes));
-    if (!accepted) co_await came.wait();
+    if (!accepted) co_await on_accept.wait();
     const OutputPart parts[] = {{.bytes = as_bytes("head")}, {.file = file, .file_position = 2, .file_size_bytes = 5}};
     EXPECT_TRUE(co_await accepted->write(parts));
-    const OutputPart beyond[] = {{.file = file, .file_position = 8, .file_size_bytes = 5}};
-    EXPECT_EQ((co_await accepted->write(beyond)).error().error_number, EPROTO);
+    const OutputPart past_eof[] = {{.file = file, .file_position = 8, .file_size_bytes = 5}};
+    EXPECT_EQ((co_await accepted->write(past_eof)).error().error_number, EPROTO);
   });
   std::string text;
   world.boot(client, [&](Environment& environment) -> task<void> {

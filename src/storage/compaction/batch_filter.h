@@ -35,7 +35,7 @@ struct CompressionLevels {
   std::optional<int> gzip;
   std::optional<int> lz4;
   std::optional<int> zstd;
-  [[nodiscard]] std::optional<int> of(protocol::Codec codec) const;
+  [[nodiscard]] std::optional<int> for_codec(protocol::Codec codec) const;
 };
 
 // Limits on the decompressed size of a batch.
@@ -60,12 +60,12 @@ struct CleaningCounts {
   uint64_t records_written = 0;
   uint64_t records_without_key = 0;  // dropped, because they are invalid in a compacted log
 
-  CleaningCounts& operator+=(const CleaningCounts& more) {
-    bytes_read += more.bytes_read;
-    bytes_written += more.bytes_written;
-    records_read += more.records_read;
-    records_written += more.records_written;
-    records_without_key += more.records_without_key;
+  CleaningCounts& operator+=(const CleaningCounts& other) {
+    bytes_read += other.bytes_read;
+    bytes_written += other.bytes_written;
+    records_read += other.records_read;
+    records_written += other.records_written;
+    records_without_key += other.records_without_key;
     return *this;
   }
 };
@@ -88,31 +88,32 @@ class BatchFilter {
       : rules_(rules), map_(map), last_records_(last_records), transactions_(transactions) {}
 
   // Appends the retained part of a complete `batch` to `output`. Fails with corrupt_message if it cannot be parsed.
-  [[nodiscard]] log_result<> filter(ByteView batch, FilteredBatches& kept);
+  [[nodiscard]] log_result<> filter(ByteView batch, FilteredBatches& output);
   [[nodiscard]] const CleaningCounts& counts() const { return counts_; }
 
  private:
-  struct Verdict {
+  struct BatchRetention {
     bool drops_records = false;  // all records, without parsing them
     bool keeps_empty = false;
     bool is_unneeded_marker = false;  // to be dropped once its delete horizon has passed
   };
-  [[nodiscard]] log_result<Verdict> judge(const protocol::RecordBatchHeader& header, ByteView batch);
-  [[nodiscard]] bool is_last_of_producer(const protocol::RecordBatchHeader& header) const;
-  [[nodiscard]] log_result<> walk(const protocol::RecordBatchHeader& header, ByteView batch);
+  [[nodiscard]] log_result<BatchRetention> check_batch_retention(const protocol::RecordBatchHeader& header,
+                                                                 ByteView batch);
+  [[nodiscard]] bool is_last_producer_batch(const protocol::RecordBatchHeader& header) const;
+  [[nodiscard]] log_result<> parse_records(const protocol::RecordBatchHeader& header, ByteView batch);
   struct Candidate {
     Offset offset;
     const KeyHash* key;  // null if the record has no key
     bool has_value;
     bool keeps_tombstones;
   };
-  [[nodiscard]] bool stays(const Candidate& record);
+  [[nodiscard]] bool should_retain(const Candidate& record);
   [[nodiscard]] log_result<> filter_legacy(const protocol::RecordBatchHeader& header, ByteView batch,
-                                           FilteredBatches& kept);
+                                           FilteredBatches& output);
   [[nodiscard]] std::optional<int64_t> new_horizon_ms() const;
   void rewrite(const protocol::RecordBatchHeader& header, std::optional<int64_t> delete_horizon_ms,
-               FilteredBatches& kept);
-  void keep_header(const protocol::RecordBatchHeader& header, FilteredBatches& kept) const;
+               FilteredBatches& output);
+  void retain_empty_batch(const protocol::RecordBatchHeader& header, FilteredBatches& output) const;
 
   const CleaningRules& rules_;
   const OffsetMap& map_;
@@ -122,24 +123,24 @@ class BatchFilter {
   // Scratch space for the current batch, reused to avoid allocations.
   Bytes decompressed_;
   Bytes rewritten_;
-  std::vector<WalkedRecord> records_;
+  std::vector<RawRecord> records_;
   std::vector<KeyHash> keys_;  // one per record; unspecified for a record without a key
-  std::vector<const WalkedRecord*> staying_;
+  std::vector<const RawRecord*> retained_;
 };
 
 // The marker type of a control batch; null if the batch is empty. Fails with corrupt_message if it cannot be parsed.
 [[nodiscard]] log_result<std::optional<protocol::ControlRecordType>> control_type_of(ByteView batch);
 // The uncompressed record bytes of a batch: a view into either `batch` or `decompressed`, which never shrinks.
-[[nodiscard]] log_result<ByteView> plain_records(const protocol::RecordBatchHeader& header, ByteView batch,
-                                                 size_t memory_bytes, Bytes& decompressed);
+[[nodiscard]] log_result<ByteView> uncompressed_records(const protocol::RecordBatchHeader& header, ByteView batch,
+                                                        size_t memory_bytes, Bytes& decompressed);
 // Parses the first record of `rest`, a batch's uncompressed records, and advances past it. Fails with corrupt_message
 // if the record is malformed, or was compressed and exceeds `max_record_bytes`.
-[[nodiscard]] log_result<WalkedRecord> next_record(const protocol::RecordBatchHeader& header, ByteView& rest,
-                                                   int32_t max_record_bytes);
+[[nodiscard]] log_result<RawRecord> next_record(const protocol::RecordBatchHeader& header, ByteView& rest,
+                                                int32_t max_record_bytes);
 // The records of a batch with magic 0 or 1.
 [[nodiscard]] log_result<protocol::LegacyBatch> legacy_records(const protocol::RecordBatchHeader& header,
                                                                ByteView batch, size_t memory_bytes);
 // A corrupt_message error that identifies the batch.
-[[nodiscard]] Error corrupt_batch(const protocol::RecordBatchHeader& header, std::string_view what);
+[[nodiscard]] Error corrupt_batch(const protocol::RecordBatchHeader& header, std::string_view reason);
 
 }  // namespace moldau::storage

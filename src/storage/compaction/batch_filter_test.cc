@@ -23,15 +23,17 @@ struct Pass {
   CleanedTransactions transactions;
   BatchFilter filter{rules, map, last_records, transactions};
 
-  void newest(std::string_view key, int64_t offset) { ASSERT_TRUE(map.put(map.hash(as_bytes(key)), Offset(offset))); }
+  void set_latest(std::string_view key, int64_t offset) {
+    ASSERT_TRUE(map.put(map.hash(as_bytes(key)), Offset(offset)));
+  }
   // The retained part of a batch; empty if the batch is dropped.
   Bytes operator()(const Bytes& batch) {
-    FilteredBatches kept;
-    const auto done = filter.filter(batch, kept);
-    EXPECT_TRUE(done) << done.error().message;
-    EXPECT_EQ(kept.headers.size(), kept.bytes.empty() ? 0U : 1U);
-    if (!kept.headers.empty()) EXPECT_EQ(kept.headers[0].crc, protocol::read_batch_header(kept.bytes).crc);
-    return kept.bytes;
+    FilteredBatches retained;
+    const auto outcome = filter.filter(batch, retained);
+    EXPECT_TRUE(outcome) << outcome.error().message;
+    EXPECT_EQ(retained.headers.size(), retained.bytes.empty() ? 0U : 1U);
+    if (!retained.headers.empty()) EXPECT_EQ(retained.headers[0].crc, protocol::read_batch_header(retained.bytes).crc);
+    return retained.bytes;
   }
 };
 
@@ -58,20 +60,20 @@ TEST(BatchFilter, rejects_a_record_above_max_decompressed_message_bytes) {
   for (const Codec codec : {Codec::none, Codec::zstd}) {
     Pass pass;
     pass.rules.limits.max_record_bytes = 1000;
-    FilteredBatches kept;
-    const auto done = pass.filter.filter(batch_of({.codec = codec}, rows), kept);
-    EXPECT_EQ(done.has_value(), codec == Codec::none);
-    if (!done) EXPECT_NE(done.error().message.find("max.decompressed.message.bytes"), std::string::npos);
+    FilteredBatches retained;
+    const auto outcome = pass.filter.filter(batch_of({.codec = codec}, rows), retained);
+    EXPECT_EQ(outcome.has_value(), codec == Codec::none);
+    if (!outcome) EXPECT_NE(outcome.error().message.find("max.decompressed.message.bytes"), std::string::npos);
   }
 }
 
 std::vector<Row> rows_of(const Bytes& batch) {
-  EXPECT_TRUE(protocol::is_batch_crc_right(batch));
+  EXPECT_TRUE(protocol::is_batch_crc_valid(batch));
   std::vector<Row> rows;
   protocol::RecordIterator records(batch);
   while (true) {
     const auto record = records.next();
-    EXPECT_TRUE(record) << record.error().what;
+    EXPECT_TRUE(record) << record.error().message;
     if (!record || *record == nullptr) return rows;
     EXPECT_EQ((*record)->headers.size(), 1U);
     rows.push_back({(*record)->offset.value(), (*record)->timestamp_ms, std::string(as_text(*(*record)->key)),
@@ -81,8 +83,8 @@ std::vector<Row> rows_of(const Bytes& batch) {
 
 TEST(BatchFilter, copies_a_fully_retained_batch_verbatim) {
   Pass pass;
-  pass.newest("a", 0);
-  pass.newest("b", 1);
+  pass.set_latest("a", 0);
+  pass.set_latest("b", 1);
   const Bytes batch = batch_of({.codec = Codec::lz4}, {{0, 10, "a", "x"}, {1, 20, "b", "y"}});
   EXPECT_EQ(pass(batch), batch);
   EXPECT_EQ(pass.filter.counts().records_written, 2U);
@@ -91,18 +93,18 @@ TEST(BatchFilter, copies_a_fully_retained_batch_verbatim) {
 TEST(BatchFilter, preserves_offsets_timestamps_and_sequences_for_every_codec) {
   for (const Codec codec : {Codec::none, Codec::gzip, Codec::snappy, Codec::lz4, Codec::zstd}) {
     Pass pass;
-    pass.newest("b", 101);
-    pass.newest("a", 500);
-    pass.newest("c", 501);
+    pass.set_latest("b", 101);
+    pass.set_latest("a", 500);
+    pass.set_latest("c", 501);
     const Bytes batch = batch_of({.codec = codec,
                                   .leader_epoch = LeaderEpoch(3),
                                   .producer_id = ProducerId(7),
                                   .producer_epoch = ProducerEpoch(1),
                                   .base_sequence = 50},
                                  {{100, 10, "a", "x"}, {101, 25, "b", "y"}, {102, 30, "c", "z"}});
-    const Bytes kept = pass(batch);
-    EXPECT_EQ(rows_of(kept), (std::vector<Row>{{101, 25, "b", "y"}}));
-    const RecordBatchHeader header = protocol::read_batch_header(kept);
+    const Bytes retained = pass(batch);
+    EXPECT_EQ(rows_of(retained), (std::vector<Row>{{101, 25, "b", "y"}}));
+    const RecordBatchHeader header = protocol::read_batch_header(retained);
     EXPECT_EQ(header.base_offset, Offset(100));
     EXPECT_EQ(header.last_offset(), Offset(102));
     EXPECT_EQ(header.codec(), codec);
@@ -116,25 +118,25 @@ TEST(BatchFilter, preserves_offsets_timestamps_and_sequences_for_every_codec) {
 
 TEST(BatchFilter, preserves_log_append_time) {
   Pass pass;
-  pass.newest("a", 9);
-  pass.newest("b", 9);
+  pass.set_latest("a", 9);
+  pass.set_latest("b", 9);
   const Bytes batch = batch_of({.timestamp_type = protocol::TimestampType::log_append_time, .log_append_time_ms = 77},
                                {{8, 10, "a", "x"}, {9, 20, "b", "y"}});
-  const Bytes kept = pass(batch);
-  EXPECT_EQ(rows_of(kept), (std::vector<Row>{{9, 77, "b", "y"}}));
-  EXPECT_EQ(protocol::read_batch_header(kept).timestamp_type(), protocol::TimestampType::log_append_time);
+  const Bytes retained = pass(batch);
+  EXPECT_EQ(rows_of(retained), (std::vector<Row>{{9, 77, "b", "y"}}));
+  EXPECT_EQ(protocol::read_batch_header(retained).timestamp_type(), protocol::TimestampType::log_append_time);
 }
 
 TEST(BatchFilter, retains_records_past_the_offset_map) {
   Pass pass;
-  pass.newest("a", 5);
+  pass.set_latest("a", 5);
   const Bytes batch = batch_of({}, {{6, 10, "a", "x"}, {7, 20, "a", "y"}});
   EXPECT_EQ(pass(batch), batch);
 }
 
 TEST(BatchFilter, drops_records_without_a_key) {
   Pass pass;
-  pass.newest("a", 9);
+  pass.set_latest("a", 9);
   BatchBuilder builder({});
   builder.append(1, std::nullopt, as_bytes("x"));
   EXPECT_TRUE(pass(builder.finish()).empty());
@@ -144,42 +146,42 @@ TEST(BatchFilter, drops_records_without_a_key) {
 // KIP-534.
 TEST(BatchFilter, sets_the_delete_horizon_once_and_drops_expired_tombstones) {
   Pass first;
-  first.newest("a", 0);
-  first.newest("b", 1);
+  first.set_latest("a", 0);
+  first.set_latest("b", 1);
   const Bytes batch = batch_of({}, {{0, 10, "a", std::nullopt}, {1, 20, "b", "y"}});
   const Bytes marked = first(batch);
   EXPECT_EQ(protocol::read_batch_header(marked).delete_horizon_ms(), now_ms + retention_ms);
   EXPECT_EQ(rows_of(marked), rows_of(batch));
 
-  Pass again;
-  again.rules.now_ms = now_ms + retention_ms - 1;
-  again.newest("c", 2);
-  EXPECT_EQ(again(marked), marked);
+  Pass before_horizon;
+  before_horizon.rules.now_ms = now_ms + retention_ms - 1;
+  before_horizon.set_latest("c", 2);
+  EXPECT_EQ(before_horizon(marked), marked);
 
-  Pass behind;
-  behind.rules.now_ms = now_ms + retention_ms;
-  behind.newest("c", 2);
-  const Bytes left = behind(marked);
-  EXPECT_EQ(rows_of(left), (std::vector<Row>{{1, 20, "b", "y"}}));
-  EXPECT_EQ(protocol::read_batch_header(left).delete_horizon_ms(), now_ms + retention_ms);
+  Pass after_horizon;
+  after_horizon.rules.now_ms = now_ms + retention_ms;
+  after_horizon.set_latest("c", 2);
+  const Bytes remaining = after_horizon(marked);
+  EXPECT_EQ(rows_of(remaining), (std::vector<Row>{{1, 20, "b", "y"}}));
+  EXPECT_EQ(protocol::read_batch_header(remaining).delete_horizon_ms(), now_ms + retention_ms);
 }
 
 TEST(BatchFilter, omits_an_overflowing_delete_horizon) {
   Pass pass;
   pass.rules.delete_retention_ms = INT64_MAX;
-  pass.newest("a", 0);
-  const Bytes kept = pass(batch_of({}, {{0, 10, "a", std::nullopt}}));
-  EXPECT_FALSE(protocol::read_batch_header(kept).delete_horizon_ms());
-  EXPECT_EQ(rows_of(kept), (std::vector<Row>{{0, 10, "a", std::nullopt}}));
+  pass.set_latest("a", 0);
+  const Bytes retained = pass(batch_of({}, {{0, 10, "a", std::nullopt}}));
+  EXPECT_FALSE(protocol::read_batch_header(retained).delete_horizon_ms());
+  EXPECT_EQ(rows_of(retained), (std::vector<Row>{{0, 10, "a", std::nullopt}}));
 }
 
 TEST(BatchFilter, retains_the_last_batch_of_a_producer_as_an_empty_batch) {
   Pass pass;
-  pass.newest("a", 900);
+  pass.set_latest("a", 900);
   pass.last_records[ProducerId(7)] = {Offset(3), ProducerEpoch(0)};
-  const BatchOptions of_producer{
+  const BatchOptions producer_options{
       .codec = Codec::zstd, .producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = 4};
-  const Bytes header_only = pass(batch_of(of_producer, {{2, 10, "a", "x"}, {3, 30, "a", "y"}}));
+  const Bytes header_only = pass(batch_of(producer_options, {{2, 10, "a", "x"}, {3, 30, "a", "y"}}));
   ASSERT_EQ(header_only.size(), protocol::record_batch_header_bytes);
   EXPECT_TRUE(rows_of(header_only).empty());
   const RecordBatchHeader header = protocol::read_batch_header(header_only);
@@ -188,29 +190,29 @@ TEST(BatchFilter, retains_the_last_batch_of_a_producer_as_an_empty_batch) {
   EXPECT_EQ(header.max_timestamp_ms, 30);
   EXPECT_EQ(header.codec(), Codec::none);
   EXPECT_EQ(pass(header_only), header_only);
-  EXPECT_TRUE(pass(batch_of(of_producer, {{4, 10, "a", "x"}})).empty());  // not the producer's last batch
+  EXPECT_TRUE(pass(batch_of(producer_options, {{4, 10, "a", "x"}})).empty());  // not the producer's last batch
 }
 
 TEST(BatchFilter, retains_the_last_batch_of_a_round_as_an_empty_batch) {
   Pass pass;
   pass.rules.upper_bound = Offset(4);
-  pass.newest("a", 900);
+  pass.set_latest("a", 900);
   EXPECT_EQ(pass(batch_of({}, {{2, 10, "a", "x"}, {3, 30, "a", "y"}})).size(), protocol::record_batch_header_bytes);
   EXPECT_TRUE(pass(batch_of({}, {{1, 10, "a", "x"}, {2, 30, "a", "y"}})).empty());
 }
 
 TEST(BatchFilter, rejects_malformed_batches) {
   Pass pass;
-  pass.newest("a", 9);
-  FilteredBatches kept;
+  pass.set_latest("a", 9);
+  FilteredBatches retained;
   Bytes truncated = batch_of({}, {{0, 10, "a", "x"}});
   truncated[protocol::record_batch_header_bytes] = std::byte{0x7e};  // the record's length
-  EXPECT_FALSE(pass.filter.filter(truncated, kept));
+  EXPECT_FALSE(pass.filter.filter(truncated, retained));
   Bytes garbled = batch_of({.codec = Codec::zstd}, {{0, 10, "a", "x"}});
   garbled.back() ^= std::byte{0x55};
   garbled[70] ^= std::byte{0x55};
-  EXPECT_FALSE(pass.filter.filter(garbled, kept));
-  EXPECT_TRUE(kept.bytes.empty());
+  EXPECT_FALSE(pass.filter.filter(garbled, retained));
+  EXPECT_TRUE(retained.bytes.empty());
 }
 
 // --- transactions ---
@@ -241,24 +243,24 @@ TEST(BatchFilter, drops_the_data_of_aborted_transactions_and_keeps_the_marker_fo
   Pass pass;
   const AbortedTransaction aborted{ProducerId(1), Offset(0), Offset(2), Offset(0)};
   pass.transactions.add_aborted(std::span(&aborted, 1));
-  pass.newest("b", 1);
+  pass.set_latest("b", 1);
   EXPECT_TRUE(pass(transactional(0, 1, "a")).empty());
   EXPECT_FALSE(pass(transactional(1, 2, "b")).empty());
   EXPECT_EQ(pass(marker(2, 1, false)), marker(2, 1, false));
-  EXPECT_EQ(pass.transactions.take_kept_aborted(), std::vector{aborted});
+  EXPECT_EQ(pass.transactions.drain_retained_aborted(), std::vector{aborted});
   EXPECT_EQ(pass(marker(3, 2, true)), marker(3, 2, true));
 }
 
 TEST(BatchFilter, drops_a_marker_without_data_after_its_delete_horizon) {
   Pass pass;
-  pass.newest("a", 900);
+  pass.set_latest("a", 900);
   const Bytes marked = pass(marker(2, 1, false));
   EXPECT_EQ(protocol::read_batch_header(marked).delete_horizon_ms(), now_ms + retention_ms);
   EXPECT_EQ(pass(marked), marked);
-  Pass behind;
-  behind.rules.now_ms = now_ms + retention_ms;
-  EXPECT_TRUE(behind(marked).empty());
-  EXPECT_TRUE(behind.transactions.take_kept_aborted().empty());
+  Pass after_horizon;
+  after_horizon.rules.now_ms = now_ms + retention_ms;
+  EXPECT_TRUE(after_horizon(marked).empty());
+  EXPECT_TRUE(after_horizon.transactions.drain_retained_aborted().empty());
 }
 
 // A delete horizon set when the transaction appeared empty must be ignored while its data remains (KAFKA-13727).
@@ -270,7 +272,7 @@ TEST(BatchFilter, never_drops_a_marker_before_the_data_of_its_transaction) {
   EXPECT_TRUE(pass(transactional(0, 1, "a")).empty());
   const Bytes with_horizon = marker(2, 1, false, now_ms);
   EXPECT_EQ(pass(with_horizon), with_horizon);
-  pass.newest("b", 3);
+  pass.set_latest("b", 3);
   EXPECT_FALSE(pass(transactional(3, 1, "b")).empty());
   EXPECT_FALSE(pass(marker(4, 1, true, now_ms)).empty());
 }
@@ -279,10 +281,10 @@ TEST(BatchFilter, retains_a_marker_that_preserves_the_producer_epoch) {
   Pass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
   pass.last_records[ProducerId(1)] = {no_offset, ProducerEpoch(0)};
-  const Bytes kept = pass(marker(2, 1, false, now_ms));
-  ASSERT_EQ(kept.size(), protocol::record_batch_header_bytes);
-  EXPECT_TRUE(protocol::read_batch_header(kept).is_control());
-  EXPECT_EQ(pass(kept).size(), protocol::record_batch_header_bytes);  // already empty
+  const Bytes retained = pass(marker(2, 1, false, now_ms));
+  ASSERT_EQ(retained.size(), protocol::record_batch_header_bytes);
+  EXPECT_TRUE(protocol::read_batch_header(retained).is_control());
+  EXPECT_EQ(pass(retained).size(), protocol::record_batch_header_bytes);  // already empty
 }
 
 TEST(BatchFilter, keeps_the_transaction_index_entry_while_an_empty_batch_remains) {
@@ -293,7 +295,7 @@ TEST(BatchFilter, keeps_the_transaction_index_entry_while_an_empty_batch_remains
   pass.transactions.add_aborted(std::span(&aborted, 1));
   EXPECT_EQ(pass(transactional(0, 1, "a")).size(), protocol::record_batch_header_bytes);
   EXPECT_FALSE(pass(marker(2, 1, false, now_ms)).empty());
-  EXPECT_EQ(pass.transactions.take_kept_aborted(), std::vector{aborted});
+  EXPECT_EQ(pass.transactions.drain_retained_aborted(), std::vector{aborted});
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ uint64_t size_of(const std::vector<SegmentPtr>& segments) {
 }
 
 // The base offset of the first segment with a record newer than `newest_ms`; null if there is none.
-task<log_result<std::optional<Offset>>> first_newer(std::vector<SegmentPtr> segments, int64_t newest_ms) {
+task<log_result<std::optional<Offset>>> first_segment_newer_than(std::vector<SegmentPtr> segments, int64_t newest_ms) {
   for (const SegmentPtr& segment : segments) {
     MOLDAU_CO_TRY(const int64_t largest_ms, co_await segment->largest_timestamp_ms());
     if (largest_ms > newest_ms) co_return segment->base_offset();
@@ -31,7 +31,7 @@ task<log_result<std::optional<Offset>>> first_newer(std::vector<SegmentPtr> segm
   co_return std::optional<Offset>{};
 }
 
-task<log_result<int64_t>> delay_of(std::vector<SegmentPtr> dirty, int64_t due_before_ms) {
+task<log_result<int64_t>> compaction_delay_of(std::vector<SegmentPtr> dirty, int64_t due_before_ms) {
   int64_t earliest_ms = INT64_MAX;
   for (const SegmentPtr& segment : dirty) {
     MOLDAU_CO_TRY(const std::optional<int64_t> first_ms, co_await segment->first_batch_timestamp());
@@ -43,13 +43,13 @@ task<log_result<int64_t>> delay_of(std::vector<SegmentPtr> dirty, int64_t due_be
 }  // namespace
 
 task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset> checkpoint, int64_t now_ms) {
-  CleanableLog found;
+  CleanableLog cleanable;
   Offset first_dirty = checkpoint.value_or(log.log_start_offset());
   if (first_dirty < log.log_start_offset() || first_dirty > log.log_end_offset()) {
     first_dirty = log.log_start_offset();
-    found.is_checkpoint_wrong = true;
+    cleanable.is_checkpoint_invalid = true;
   }
-  found.range.first_dirty = first_dirty;
+  cleanable.range.first_dirty = first_dirty;
   const LogConfig config = log.config();
   // Never clean past the last stable offset: a record there may still be aborted or truncated, so it must not supersede
   // an older value.
@@ -57,21 +57,24 @@ task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset>
       MOLDAU_MUTANT("cleaner-passes-open-transactions") ? log.log_end_offset() : log.last_stable_offset();
   Offset uncleanable = std::min(stable, log.active_base_offset());
   if (config.min_compaction_lag_ms > 0) {
-    MOLDAU_CO_TRY(const std::optional<Offset> young,
-                  co_await first_newer(closed_segments_from(log, first_dirty), now_ms - config.min_compaction_lag_ms));
-    if (young) uncleanable = std::min(uncleanable, *young);
+    MOLDAU_CO_TRY(const std::optional<Offset> first_recent,
+                  co_await first_segment_newer_than(closed_segments_from(log, first_dirty),
+                                                    now_ms - config.min_compaction_lag_ms));
+    if (first_recent) uncleanable = std::min(uncleanable, *first_recent);
   }
   uncleanable = std::max(uncleanable, first_dirty);
-  MOLDAU_CO_TRY(found.delay_ms, co_await delay_of(closed_segments_from(log, first_dirty),
-                                                  now_ms - std::max<int64_t>(config.max_compaction_lag_ms, 0)));
+  MOLDAU_CO_TRY(cleanable.delay_ms,
+                co_await compaction_delay_of(closed_segments_from(log, first_dirty),
+                                             now_ms - std::max<int64_t>(config.max_compaction_lag_ms, 0)));
 
   // There are no suspension points below, so the sizes are consistent.
-  const std::vector<SegmentPtr> behind = closed_segments_from(log, uncleanable);
-  const Offset end = behind.empty() ? log.active_base_offset() : behind.front()->base_offset();
-  found.range.first_uncleanable = std::max(end, first_dirty);
-  found.clean_bytes = size_of(log.segments_between(Offset(0), first_dirty));
-  if (first_dirty < end) found.cleanable_bytes = size_of(log.segments_between(first_dirty, end));
-  co_return found;
+  const std::vector<SegmentPtr> uncleanable_segments = closed_segments_from(log, uncleanable);
+  const Offset end =
+      uncleanable_segments.empty() ? log.active_base_offset() : uncleanable_segments.front()->base_offset();
+  cleanable.range.first_uncleanable = std::max(end, first_dirty);
+  cleanable.clean_bytes = size_of(log.segments_between(Offset(0), first_dirty));
+  if (first_dirty < end) cleanable.cleanable_bytes = size_of(log.segments_between(first_dirty, end));
+  co_return cleanable;
 }
 
 }  // namespace moldau::storage

@@ -13,10 +13,10 @@ namespace moldau::storage {
 
 struct CleanableLog {
   CleaningRange range;
-  bool is_checkpoint_wrong = false;  // out of range, so cleaning starts at the log start offset
-  uint64_t clean_bytes = 0;          // in segments that begin below the range
-  uint64_t cleanable_bytes = 0;      // in the range's segments
-  int64_t delay_ms = 0;              // time by which max.compaction.lag.ms is exceeded, or 0
+  bool is_checkpoint_invalid = false;  // out of range, so cleaning starts at the log start offset
+  uint64_t clean_bytes = 0;            // in segments that begin below the range
+  uint64_t cleanable_bytes = 0;        // in the range's segments
+  int64_t delay_ms = 0;                // time by which max.compaction.lag.ms is exceeded, or 0
 
   [[nodiscard]] double dirty_ratio() const {
     const uint64_t total = clean_bytes + cleanable_bytes;

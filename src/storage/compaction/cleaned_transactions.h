@@ -26,27 +26,29 @@ class CleanedTransactions {
   void add_aborted(std::span<const AbortedTransaction> aborted);
 
   // Returns true if the batch belongs to an aborted transaction.
-  [[nodiscard]] bool take_data(const protocol::RecordBatchHeader& batch);
+  [[nodiscard]] bool on_data_batch(const protocol::RecordBatchHeader& batch);
   // Returns true if no data from the marker's transaction was seen. `type` is null for a control batch that an earlier
   // pass emptied.
-  [[nodiscard]] bool take_control(const protocol::RecordBatchHeader& batch,
-                                  std::optional<protocol::ControlRecordType> type);
+  [[nodiscard]] bool on_control_batch(const protocol::RecordBatchHeader& batch,
+                                      std::optional<protocol::ControlRecordType> type);
 
   // The cleaned segment's transaction index entries for the markers seen since the last call.
-  [[nodiscard]] std::vector<AbortedTransaction> take_kept_aborted() { return std::exchange(kept_aborted_, {}); }
+  [[nodiscard]] std::vector<AbortedTransaction> drain_retained_aborted() {
+    return std::exchange(retained_aborted_, {});
+  }
 
  private:
-  struct Ongoing {
+  struct OngoingAbort {
     AbortedTransaction transaction;
     bool has_data = false;  // so far in this pass
   };
 
   void begin_aborted_up_to(Offset offset);
 
-  std::multimap<Offset, AbortedTransaction> coming_;  // by first offset
-  std::map<ProducerId, Ongoing> aborted_;
+  std::multimap<Offset, AbortedTransaction> upcoming_;  // by first offset
+  std::map<ProducerId, OngoingAbort> aborted_;
   std::set<ProducerId> committed_;  // producers with data since their last marker
-  std::vector<AbortedTransaction> kept_aborted_;
+  std::vector<AbortedTransaction> retained_aborted_;
 };
 
 }  // namespace moldau::storage

@@ -11,47 +11,47 @@ namespace {
 
 using runtime::task;
 
-struct CrashStory : SimulatedLogWorld {
-  explicit CrashStory(uint64_t seed) : SimulatedLogWorld(seed), history(seed) {
+struct CleaningCrashScenario : SimulatedLogWorld {
+  explicit CleaningCrashScenario(uint64_t seed) : SimulatedLogWorld(seed), history(seed) {
     options = compacted_log_options();
-    open_files_max = 64;
+    max_open_files = 64;
   }
   History history;
   bool is_written = false;  // the whole history is durable
 };
 
 // Writes the history, then cleans it twice so that the second round sees expired delete horizons.
-task<void> write_and_clean(Log& log, CrashStory& story) {
-  for (int i = 0; i < 40; ++i) co_await story.history.append_something(log, log.environment().wall_clock_ms());
+task<void> write_and_clean(Log& log, CleaningCrashScenario& scenario) {
+  for (int i = 0; i < 40; ++i) co_await scenario.history.append_random(log, log.environment().wall_clock_ms());
   EXPECT_TRUE(co_await log.roll());
   EXPECT_TRUE(co_await log.flush());
-  story.options.recovery_point = log.log_end_offset();
-  story.is_written = true;
+  scenario.options.recovery_point = log.log_end_offset();
+  scenario.is_written = true;
   co_await runtime::yield();
-  for (int round = 0; round < 2; ++round) EXPECT_TRUE(co_await story.history.clean_all(log));
+  for (int round = 0; round < 2; ++round) EXPECT_TRUE(co_await scenario.history.clean_all(log));
   (void)co_await log.remove_deleted_files(INT64_MAX);
 }
 
-task<void> check(Log& log, const CrashStory& story) {
-  EXPECT_TRUE(story.report.damage.empty()) << story.report.damage.front();
-  EXPECT_EQ(story.report.bytes_cut, 0U);
-  EXPECT_EQ(log.log_end_offset(), story.options.recovery_point);
+task<void> check(Log& log, const CleaningCrashScenario& scenario) {
+  EXPECT_TRUE(scenario.report.corruption.empty()) << scenario.report.corruption.front();
+  EXPECT_EQ(scenario.report.bytes_truncated, 0U);
+  EXPECT_EQ(log.log_end_offset(), scenario.options.recovery_point);
   log.update_high_watermark(log.log_end_offset());
-  co_await story.history.check_readers(log);
-  story.history.check_producers(log);
-  EXPECT_TRUE(co_await story.history.clean_all(log));
-  co_await story.history.check_readers(log);
+  co_await scenario.history.check_readers(log);
+  scenario.history.check_producers(log);
+  EXPECT_TRUE(co_await scenario.history.clean_all(log));
+  co_await scenario.history.check_readers(log);
 }
 
 // Injects a power loss right after `changes` mutations of the partition directory. Returns false if the scenario
 // finished first.
 bool crash_after(uint64_t seed, int changes) {
-  CrashStory story(seed);
-  story.start([&story](Log& log) { return write_and_clean(log, story); });
-  EXPECT_TRUE(story.world.run_until([&story] { return story.is_written; }, SimulatedLogWorld::limit_us));
-  if (!run_until_changed(story.world, story.node, changes, story.is_told)) return false;
-  story.cut_power();
-  story.run([&story](Log& log) { return check(log, story); });
+  CleaningCrashScenario scenario(seed);
+  scenario.start([&scenario](Log& log) { return write_and_clean(log, scenario); });
+  EXPECT_TRUE(scenario.world.run_until([&scenario] { return scenario.is_written; }, SimulatedLogWorld::limit_us));
+  if (!run_until_changed(scenario.world, scenario.node, changes, scenario.is_finished)) return false;
+  scenario.cut_power();
+  scenario.run([&scenario](Log& log) { return check(log, scenario); });
   return true;
 }
 

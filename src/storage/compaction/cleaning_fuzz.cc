@@ -7,7 +7,7 @@
 namespace moldau::storage {
 namespace {
 
-void mend_checksums(Bytes& segment) {
+void fix_checksums(Bytes& segment) {
   size_t at = 0;
   while (true) {
     protocol::BatchCursor cursor(ByteView(segment).subspan(at));
@@ -43,11 +43,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     disk.files[world.path(name)] = std::move(node);
   };
   const ByteView rest = input.subspan(settings_bytes);
-  const size_t cut = rest.size() * data[1] / 256;
-  Bytes first = to_bytes(rest.first(cut));
-  Bytes second = to_bytes(rest.subspan(cut));
-  mend_checksums(first);
-  mend_checksums(second);
+  const size_t split = rest.size() * data[1] / 256;
+  Bytes first = to_bytes(rest.first(split));
+  Bytes second = to_bytes(rest.subspan(split));
+  fix_checksums(first);
+  fix_checksums(second);
   put("00000000000000000000.log", std::move(first));
   put("00000000000000000100.log", std::move(second));
   put("00000000000000000200.log", {});
@@ -58,14 +58,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!opened) return 0;
   world.log = std::move(*opened);
   world.log->update_high_watermark(world.log->log_end_offset());
-  CleaningTerms terms;
-  terms.io_buffer_bytes = 4096;
-  if (data[0] & 4) terms.map = {OffsetMapLimits::slot_bytes * (1 + data[2] % 8U), 0.9};
+  CleaningOptions cleaning_options;
+  cleaning_options.io_buffer_bytes = 4096;
+  if (data[0] & 4) cleaning_options.map = {OffsetMapLimits::slot_bytes * (1 + data[2] % 8U), 0.9};
   std::optional<Offset> checkpoint;
   for (int round = 0; round < 3; ++round) {
     const auto found = now(measure_cleanable(*world.log, checkpoint, world.environment.clock_ms));
     if (!found) break;
-    const auto outcome = now(clean_log(*world.log, found->range, terms));
+    const auto outcome = now(clean_log(*world.log, found->range, cleaning_options));
     if (!outcome || !outcome->is_finished) break;
     checkpoint = outcome->next_dirty;
     world.environment.advance_ms(1'001);

@@ -7,11 +7,11 @@
 namespace moldau::storage::test {
 namespace {
 
-class CleaningStory {
+class CleaningScenario {
  public:
-  explicit CleaningStory(uint64_t seed) : history_(seed) {
+  explicit CleaningScenario(uint64_t seed) : history_(seed) {
     world_.config.is_compacted = true;
-    world_.config.is_deleted = false;
+    world_.config.has_delete_policy = false;
     world_.config.segment_bytes = static_cast<uint32_t>(300 + history_.pick(1500));
     world_.config.index_interval_bytes = static_cast<uint32_t>(1 + history_.pick(400));
     world_.config.segment_index_bytes = 1024;
@@ -33,7 +33,7 @@ class CleaningStory {
         crash();
         break;
       case 4:
-        stop();
+        clean_restart();
         break;
       case 5:
         world_.environment.advance_ms(history_.pick(3'000));
@@ -45,7 +45,7 @@ class CleaningStory {
         flush();
         break;
       default:
-        now(history_.append_something(*world_.log, world_.environment.clock_ms));
+        now(history_.append_random(*world_.log, world_.environment.clock_ms));
         break;
     }
     if (testing::Test::HasFailure()) return;
@@ -73,14 +73,14 @@ class CleaningStory {
     const Offset from = is_from_start ? world_.log->log_start_offset() : checkpoint_;
     const auto found = now(measure_cleanable(*world_.log, from, world_.environment.clock_ms));
     ASSERT_TRUE(found) << found.error().message;
-    ASSERT_FALSE(found->is_checkpoint_wrong);
-    CleaningTerms terms;
-    terms.io_buffer_bytes = 4096;
+    ASSERT_FALSE(found->is_checkpoint_invalid);
+    CleaningOptions options;
+    options.io_buffer_bytes = 4096;
     if (history_.pick(3) == 0)
-      terms.map = {OffsetMapLimits::slot_bytes * static_cast<uint64_t>(2 + history_.pick(8)), 0.9};
+      options.map = {OffsetMapLimits::slot_bytes * static_cast<uint64_t>(2 + history_.pick(8)), 0.9};
     int64_t blocks_left = history_.pick(8) == 0 ? history_.pick(6) : INT64_MAX;
-    terms.should_stop = [&blocks_left] { return blocks_left-- <= 0; };
-    const auto outcome = now(clean_log(*world_.log, found->range, terms));
+    options.should_stop = [&blocks_left] { return blocks_left-- <= 0; };
+    const auto outcome = now(clean_log(*world_.log, found->range, options));
     ASSERT_TRUE(outcome) << outcome.error().message;
     if (outcome->is_finished) {
       ++rounds_;
@@ -98,13 +98,13 @@ class CleaningStory {
     if (history_.pick(3) == 0)
       std::erase_if(world_.environment.disk.files, [](const auto& file) { return file.first.ends_with(".snapshot"); });
     world_.reopen(false, recovery_point, Offset(0), end);
-    ASSERT_TRUE(world_.report.damage.empty()) << world_.report.damage.front();
+    ASSERT_TRUE(world_.report.corruption.empty()) << world_.report.corruption.front();
     ASSERT_EQ(world_.log->log_end_offset(), end);
     world_.log->update_high_watermark(end);
     check();
   }
 
-  void stop() {
+  void clean_restart() {
     const Offset end = world_.log->log_end_offset();
     ASSERT_TRUE(now(world_.log->flush()));
     ASSERT_TRUE(now(world_.log->close()));
@@ -126,12 +126,12 @@ TEST(CleaningModel, keeps_the_last_committed_value_of_every_key) {
   uint64_t rounds = 0;
   for (uint64_t seed = 1; seed <= rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
-    CleaningStory story(seed);
+    CleaningScenario scenario(seed);
     for (int i = 0; i < 300 && !testing::Test::HasFailure(); ++i) {
       SCOPED_TRACE(fmt::format("step {}", i));
-      story.step();
+      scenario.step();
     }
-    rounds += story.rounds();
+    rounds += scenario.rounds();
   }
   EXPECT_GT(rounds, rounds_for_test(500));
   set_log_level(level);

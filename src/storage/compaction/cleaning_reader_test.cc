@@ -10,26 +10,26 @@ namespace {
 
 using runtime::task;
 
-task<void> read_until(Log& log, const History& history, const bool& is_over, int& reads) {
-  while (!is_over) {
+task<void> read_until(Log& log, const History& history, const bool& is_done, int& reads) {
+  while (!is_done) {
     co_await history.check_readers(log);
     ++reads;
     co_await runtime::yield();
   }
 }
 
-task<void> clean_under_readers(Log& log, uint64_t seed, int& reads) {
+task<void> clean_with_concurrent_readers(Log& log, uint64_t seed, int& reads) {
   History history(seed);
-  for (int i = 0; i < 80; ++i) co_await history.append_something(log, log.environment().wall_clock_ms());
+  for (int i = 0; i < 80; ++i) co_await history.append_random(log, log.environment().wall_clock_ms());
   EXPECT_TRUE(co_await log.roll());
-  bool is_over = false;
+  bool is_done = false;
   runtime::Scope readers;
-  for (int i = 0; i < 3; ++i) readers.spawn(read_until(log, history, is_over, reads));
+  for (int i = 0; i < 3; ++i) readers.spawn(read_until(log, history, is_done, reads));
   for (int round = 0; round < 4; ++round) {
     EXPECT_TRUE(co_await history.clean_all(log));
     (void)co_await log.remove_deleted_files(INT64_MAX);
   }
-  is_over = true;
+  is_done = true;
   co_await readers.join();
 }
 
@@ -40,10 +40,10 @@ TEST(CleaningReader, sees_committed_values_during_segment_swaps) {
   for (uint64_t seed = 1; seed <= rounds_for_test(40) && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.open_files_max = 8;
+    world.max_open_files = 8;
     world.options = compacted_log_options();
     world.options.config.delete_retention_ms = 86'400'000;  // consumer guarantees hold for this long
-    world.run([&](Log& log) { return clean_under_readers(log, seed, reads); });
+    world.run([&](Log& log) { return clean_with_concurrent_readers(log, seed, reads); });
   }
   EXPECT_GT(reads, 100);
   set_log_level(level);

@@ -15,12 +15,12 @@ constexpr int64_t first_idempotent = 100;
 constexpr int64_t first_transactional = 200;
 
 // Filters aborted transactions out of fetched batches, as Kafka's consumer does.
-class AbortedInHistory {
+class AbortedBatchFilter {
  public:
-  explicit AbortedInHistory(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
+  explicit AbortedBatchFilter(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
     std::ranges::sort(ranges_, {}, &AbortedRange::first_offset);
   }
-  bool hides(const protocol::RecordBatchHeader& batch, ByteView bytes) {
+  bool should_skip(const protocol::RecordBatchHeader& batch, ByteView bytes) {
     for (; next_ < ranges_.size() && ranges_[next_].first_offset <= batch.last_offset(); ++next_)
       producers_.insert(ranges_[next_].producer_id);
     if (batch.is_control()) {
@@ -41,7 +41,7 @@ class AbortedInHistory {
 
 // --- writing ---
 
-ProducerId History::writer() {
+ProducerId History::pick_writer() {
   switch (pick(3)) {
     case 0:
       return no_producer_id;
@@ -52,8 +52,8 @@ ProducerId History::writer() {
   }
 }
 
-task<> History::append_something(Log& log, int64_t now_ms) {
-  const ProducerId id = writer();
+task<> History::append_random(Log& log, int64_t now_ms) {
+  const ProducerId id = pick_writer();
   if (id == no_producer_id) {
     co_await append(log, id, now_ms);
     co_return;
@@ -91,18 +91,18 @@ task<> History::append(Log& log, ProducerId id, int64_t now_ms) {
       record.value = fmt::format("value-{}-{}", ++values_, std::string(static_cast<size_t>(pick(30)), 'x'));
     record.timestamp_ms = now_ms - pick(100);
     if (state != nullptr && state->is_transactional) {
-      record.transaction_of = id;
-      record.fate = WrittenRecord::Fate::open;
+      record.transactional_producer = id;
+      record.status = WrittenRecord::Status::open;
     }
     builder.append(record.timestamp_ms, as_bytes(record.key),
                    record.value ? std::optional(as_bytes(*record.value)) : std::nullopt);
     written_[first + i] = std::move(record);
   }
   Bytes batch = builder.finish();
-  LeaderAppend wanted;
-  wanted.records = batch;
-  wanted.leader_epoch = LeaderEpoch(0);
-  const auto appended = co_await log.append_as_leader(wanted);
+  LeaderAppend request;
+  request.records = batch;
+  request.leader_epoch = LeaderEpoch(0);
+  const auto appended = co_await log.append_as_leader(request);
   EXPECT_TRUE(appended) << appended.error().message;
   if (!appended) co_return;
   EXPECT_EQ(appended->first_offset, first);
@@ -119,22 +119,22 @@ task<> History::end_transaction(Log& log, ProducerId id, bool is_commit, int64_t
       {.producer_id = id, .producer_epoch = state.epoch, .is_transactional = true, .is_control = true});
   builder.append(now_ms, from_hex(is_commit ? "00000001" : "00000000"), from_hex("000000000001"));
   Bytes batch = builder.finish();
-  LeaderAppend wanted;
-  wanted.records = batch;
-  wanted.leader_epoch = LeaderEpoch(0);
-  wanted.origin = AppendOrigin::coordinator;
-  wanted.transaction_version = 1;
-  const auto appended = co_await log.append_as_leader(wanted);
+  LeaderAppend request;
+  request.records = batch;
+  request.leader_epoch = LeaderEpoch(0);
+  request.origin = AppendOrigin::coordinator;
+  request.transaction_version = 1;
+  const auto appended = co_await log.append_as_leader(request);
   EXPECT_TRUE(appended) << appended.error().message;
   if (!appended) co_return;
   log.update_high_watermark(log.log_end_offset());
   state.is_in_transaction = false;
   for (auto& [offset, record] : written_)
-    if (record.transaction_of == id && record.fate == WrittenRecord::Fate::open)
-      record.fate = is_commit ? WrittenRecord::Fate::committed : WrittenRecord::Fate::aborted;
+    if (record.transactional_producer == id && record.status == WrittenRecord::Status::open)
+      record.status = is_commit ? WrittenRecord::Status::committed : WrittenRecord::Status::aborted;
 }
 
-void History::forget_from(Offset end) { written_.erase(written_.lower_bound(end), written_.end()); }
+void History::truncate_to(Offset end) { written_.erase(written_.lower_bound(end), written_.end()); }
 
 // --- invariants ---
 
@@ -142,7 +142,7 @@ History::State History::committed_state(Offset end) const {
   State state;
   for (const auto& [offset, record] : written_) {
     if (offset >= end) break;
-    if (record.fate != WrittenRecord::Fate::committed) continue;
+    if (record.status != WrittenRecord::Status::committed) continue;
     if (record.value)
       state[record.key] = *record.value;
     else
@@ -159,24 +159,24 @@ task<ConsumedRecords> History::consume(Log& log, ReadIsolation isolation) {
     EXPECT_TRUE(read) << read.error().message;
     if (!read || read->size_bytes == 0) co_return records;
     Bytes bytes(read->size_bytes);
-    const auto got = co_await read->file->read_at(read->position, bytes);
-    EXPECT_TRUE(got && *got == bytes.size());
-    AbortedInHistory aborted(read->aborted);
+    const auto bytes_read = co_await read->file->read_at(read->position, bytes);
+    EXPECT_TRUE(bytes_read && *bytes_read == bytes.size());
+    AbortedBatchFilter aborted(read->aborted);
     protocol::BatchCursor cursor(bytes);
     Offset next = at;
     while (true) {
       const auto batch = cursor.next();
-      EXPECT_TRUE(batch) << batch.error().what;
+      EXPECT_TRUE(batch) << batch.error().message;
       if (!batch || !*batch) break;
-      EXPECT_TRUE(protocol::is_batch_crc_right((*batch)->bytes));
+      EXPECT_TRUE(protocol::is_batch_crc_valid((*batch)->bytes));
       protocol::RecordIterator iterator((*batch)->bytes);
       EXPECT_GE(iterator.header().last_offset(), next);
       next = iterator.header().next_offset();
       // With ReadIsolation::log_end, `aborted` lists no transactions.
-      if (aborted.hides(iterator.header(), (*batch)->bytes)) continue;
+      if (aborted.should_skip(iterator.header(), (*batch)->bytes)) continue;
       while (true) {
         const auto record = iterator.next();
-        EXPECT_TRUE(record) << record.error().what;
+        EXPECT_TRUE(record) << record.error().message;
         if (!record || *record == nullptr) break;
         if ((*record)->offset < at) continue;
         records[(*record)->offset] = {
@@ -204,50 +204,50 @@ History::State History::state_of(const ConsumedRecords& records) {
 task<> History::check_readers(Log& log) const {
   const ConsumedRecords consumed = co_await consume(log, ReadIsolation::log_end);
   for (const auto& [offset, record] : consumed) {
-    const auto wrote = written_.find(offset);
-    EXPECT_NE(wrote, written_.end()) << "offset " << offset.value();
-    if (wrote == written_.end()) continue;
-    EXPECT_EQ(wrote->second.key, record.first);
-    EXPECT_EQ(wrote->second.value, record.second);
+    const auto expected = written_.find(offset);
+    EXPECT_NE(expected, written_.end()) << "offset " << offset.value();
+    if (expected == written_.end()) continue;
+    EXPECT_EQ(expected->second.key, record.first);
+    EXPECT_EQ(expected->second.value, record.second);
   }
   const ConsumedRecords committed = co_await consume(log, ReadIsolation::committed);
   for (const auto& [offset, record] : committed)
-    EXPECT_EQ(written_.at(offset).fate, WrittenRecord::Fate::committed) << "offset " << offset.value();
+    EXPECT_EQ(written_.at(offset).status, WrittenRecord::Status::committed) << "offset " << offset.value();
   EXPECT_EQ(state_of(committed), committed_state(log.last_stable_offset()));
 }
 
 task<> History::check_is_clean(Log& log, Offset clean_end) const {
   std::map<std::string, Offset> newest;
   for (const auto& [offset, record] : written_)
-    if (offset < clean_end && record.fate != WrittenRecord::Fate::aborted) newest[record.key] = offset;
+    if (offset < clean_end && record.status != WrittenRecord::Status::aborted) newest[record.key] = offset;
   const auto consumed = co_await consume(log, ReadIsolation::log_end);
   for (const auto& [offset, record] : consumed) {
     if (offset >= clean_end) break;
-    EXPECT_NE(written_.at(offset).fate, WrittenRecord::Fate::aborted) << "offset " << offset.value();
+    EXPECT_NE(written_.at(offset).status, WrittenRecord::Status::aborted) << "offset " << offset.value();
     EXPECT_EQ(offset, newest.at(record.first)) << record.first;
   }
 }
 
 void History::check_producers(const Log& log) const {
   for (const auto& [id, state] : writers_) {
-    const ProducerEntry* known = log.producers().find(id);
+    const ProducerEntry* entry = log.producers().find(id);
     if (state.last_sequence < 0) continue;
-    ASSERT_NE(known, nullptr) << "producer " << id.value();
+    ASSERT_NE(entry, nullptr) << "producer " << id.value();
     // The log only learns a new producer epoch from its first batch.
-    if (known->epoch != state.epoch && state.next_sequence == 0) continue;
-    ASSERT_EQ(known->epoch, state.epoch) << "producer " << id.value();
-    ASSERT_EQ(known->last_sequence(), state.last_sequence) << "producer " << id.value();
-    ASSERT_EQ(known->transaction_first_offset != no_offset, state.is_in_transaction) << "producer " << id.value();
+    if (entry->epoch != state.epoch && state.next_sequence == 0) continue;
+    ASSERT_EQ(entry->epoch, state.epoch) << "producer " << id.value();
+    ASSERT_EQ(entry->last_sequence(), state.last_sequence) << "producer " << id.value();
+    ASSERT_EQ(entry->transaction_first_offset != no_offset, state.is_in_transaction) << "producer " << id.value();
   }
 }
 
 task<bool> History::clean_all(Log& log) const {
-  CleaningTerms terms;
-  terms.io_buffer_bytes = 4096;
+  CleaningOptions options;
+  options.io_buffer_bytes = 4096;
   const auto found = co_await measure_cleanable(log, std::nullopt, log.environment().wall_clock_ms());
   EXPECT_TRUE(found) << found.error().message;
   if (!found) co_return false;
-  const auto outcome = co_await clean_log(log, found->range, terms);
+  const auto outcome = co_await clean_log(log, found->range, options);
   EXPECT_TRUE(outcome) << outcome.error().message;
   if (!outcome || !outcome->is_finished) co_return false;
   co_await check_is_clean(log, outcome->next_dirty);
@@ -258,7 +258,7 @@ LogOptions compacted_log_options() {
   LogOptions options = simulated_log_options();
   options.producers.verify_transactions = false;
   options.config.is_compacted = true;
-  options.config.is_deleted = false;
+  options.config.has_delete_policy = false;
   options.config.segment_bytes = 600;
   options.config.index_interval_bytes = 100;
   options.config.segment_index_bytes = 1024;

@@ -18,12 +18,12 @@
 namespace moldau::storage::test {
 
 struct WrittenRecord {
-  enum class Fate : uint8_t { open, committed, aborted };
+  enum class Status : uint8_t { open, committed, aborted };
   std::string key;
   std::optional<std::string> value;
   int64_t timestamp_ms = 0;
-  ProducerId transaction_of = no_producer_id;
-  Fate fate = Fate::committed;
+  ProducerId transactional_producer = no_producer_id;
+  Status status = Status::committed;
 };
 
 struct WriterState {
@@ -46,13 +46,13 @@ class History {
 
   [[nodiscard]] const Written& written() const { return written_; }
   [[nodiscard]] const std::map<ProducerId, WriterState>& writers() const { return writers_; }
-  int64_t pick(int64_t below) { return std::uniform_int_distribution<int64_t>(0, below - 1)(random_); }
+  int64_t pick(int64_t bound) { return std::uniform_int_distribution<int64_t>(0, bound - 1)(random_); }
 
   // Appends a random batch or ends a transaction. Reports failures through gtest.
-  runtime::task<> append_something(Log& log, int64_t now_ms);
+  runtime::task<> append_random(Log& log, int64_t now_ms);
   runtime::task<> end_transaction(Log& log, ProducerId id, bool is_commit, int64_t now_ms);
   // Drops the records at and above `end`, which a crash has truncated.
-  void forget_from(Offset end);
+  void truncate_to(Offset end);
 
   // The last committed value of each key below `end`. A tombstone deletes the key.
   [[nodiscard]] State committed_state(Offset end) const;
@@ -73,7 +73,7 @@ class History {
 
  private:
   runtime::task<> append(Log& log, ProducerId id, int64_t now_ms);
-  ProducerId writer();
+  ProducerId pick_writer();
 
   std::mt19937_64 random_;
   Written written_;

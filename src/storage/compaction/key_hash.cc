@@ -21,7 +21,7 @@ struct SipState {
     v1 = std::rotl(v1, 17) ^ v2;
     v2 = std::rotl(v2, 32);
   }
-  void take(uint64_t word) {
+  void absorb(uint64_t word) {
     v3 ^= word;
     round();
     round();
@@ -45,9 +45,10 @@ uint64_t little_endian(const std::byte* from, size_t count) {
 KeyHash KeyHasher::operator()(ByteView key) const {
   SipState state{key_0_ ^ 0x736f6d6570736575ULL, key_1_ ^ 0x646f72616e646f6dULL ^ 0xee, key_0_ ^ 0x6c7967656e657261ULL,
                  key_1_ ^ 0x7465646279746573ULL};
-  const size_t whole = key.size() / 8 * 8;
-  for (size_t at = 0; at < whole; at += 8) state.take(little_endian(key.data() + at, 8));
-  state.take(little_endian(key.data() + whole, key.size() - whole) | (static_cast<uint64_t>(key.size()) << 56));
+  const size_t full_word_bytes = key.size() / 8 * 8;
+  for (size_t at = 0; at < full_word_bytes; at += 8) state.absorb(little_endian(key.data() + at, 8));
+  state.absorb(little_endian(key.data() + full_word_bytes, key.size() - full_word_bytes) |
+               (static_cast<uint64_t>(key.size()) << 56));
   state.v2 ^= 0xee;
   const uint64_t first = state.finish();
   state.v1 ^= 0xdd;

@@ -18,23 +18,23 @@ class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
   // segment follows.
   void open() {
     const protocol::Codec codec = GetParam();
-    add(old_, encode({.magic = 0, .offset = 0, .value = "a0", .key = "a"}));
-    add(old_, encode({.magic = 0, .offset = 1, .value = "b1", .key = "b"}));
+    add(legacy_bytes_, encode({.magic = 0, .offset = 0, .value = "a0", .key = "a"}));
+    add(legacy_bytes_, encode({.magic = 0, .offset = 1, .value = "b1", .key = "b"}));
     const LegacyMessage first[] = {{.offset = 2, .value = "a2", .key = "a"},
                                    {.offset = 3, .value = "c3", .key = "c"},
                                    {.offset = 4, .value = "d4", .key = "d"}};
-    add(old_, encode_compressed(codec, 0, first));
-    add(old_, encode({.magic = 1, .offset = 5, .timestamp_ms = 1000, .value = std::nullopt, .key = "b"}));
-    add(old_, encode({.magic = 1, .offset = 6, .timestamp_ms = 1005, .value = "nobody's"}));
+    add(legacy_bytes_, encode_compressed(codec, 0, first));
+    add(legacy_bytes_, encode({.magic = 1, .offset = 5, .timestamp_ms = 1000, .value = std::nullopt, .key = "b"}));
+    add(legacy_bytes_, encode({.magic = 1, .offset = 6, .timestamp_ms = 1005, .value = "nobody's"}));
     const LegacyMessage second[] = {{.offset = 7, .timestamp_ms = 1010, .value = "e7", .key = "e"},
                                     {.offset = 8, .timestamp_ms = 1040, .value = "a8", .key = "a"},
                                     {.offset = 9, .timestamp_ms = 1030, .value = "e9", .key = "e"},
                                     {.offset = 10, .timestamp_ms = 1015, .value = "f10", .key = "f"}};
-    add(old_, encode_compressed(codec, 1, second));
+    add(legacy_bytes_, encode_compressed(codec, 1, second));
     protocol::BatchBuilder builder({.base_offset = Offset(11), .leader_epoch = LeaderEpoch(3)});
     builder.append(1050, as_bytes("f"), as_bytes("f11"));
-    add(old_, builder.finish());
-    put_file(world_, first_segment, old_);
+    add(legacy_bytes_, builder.finish());
+    put_file(world_, first_segment, legacy_bytes_);
     world_.environment.disk.files.at(world_.path(first_segment))->modified_ms = world_.environment.clock_ms;
     world_.config.is_compacted = true;
     world_.config.delete_retention_ms = 1000;
@@ -58,8 +58,8 @@ class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
     while (true) {
       const auto next = cursor.next();
       if (!next || !*next) return all;
-      EXPECT_TRUE(protocol::is_crc_right_in_any_magic((*next)->bytes));
-      const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*next)->bytes);
+      EXPECT_TRUE(protocol::is_crc_valid_any_magic((*next)->bytes));
+      const protocol::RecordBatchHeader header = protocol::read_header_any_magic((*next)->bytes);
       std::string text = fmt::format("{} {} {}", header.magic, header.last_offset(), header.max_timestamp_ms);
       EXPECT_EQ(header.magic, 2);
       if (header.delete_horizon_ms())
@@ -73,7 +73,7 @@ class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
     }
   }
 
-  Bytes old_;
+  Bytes legacy_bytes_;
   LogWorld world_;
 };
 
@@ -116,9 +116,9 @@ TEST_P(LegacyCleaning, tombstone_in_an_old_segment_is_removed_immediately) {
   }
   world_.log->update_high_watermark(Offset(14));
   EXPECT_EQ(clean(Offset(13)), Offset(14));
-  const std::vector<std::string> left = contents();
-  EXPECT_EQ(left[1], "2 1 -1: 1=b1@-1") << "it was not compacted with the rest";
-  EXPECT_TRUE(std::ranges::none_of(left, [](const std::string& batch) { return batch.contains("none"); }));
+  const std::vector<std::string> remaining = contents();
+  EXPECT_EQ(remaining[1], "2 1 -1: 1=b1@-1") << "it was not compacted with the rest";
+  EXPECT_TRUE(std::ranges::none_of(remaining, [](const std::string& batch) { return batch.contains("none"); }));
 }
 
 TEST_P(LegacyCleaning, cleaned_log_recovers_after_a_crash) {
@@ -127,16 +127,16 @@ TEST_P(LegacyCleaning, cleaned_log_recovers_after_a_crash) {
   const std::vector<std::string> cleaned = contents();
   world_.crash();
   world_.reopen(false, Offset(0));
-  EXPECT_TRUE(world_.report.damage.empty());
+  EXPECT_TRUE(world_.report.corruption.empty());
   EXPECT_EQ(world_.log->log_end_offset(), Offset(12));
   EXPECT_EQ(contents(), cleaned);
 }
 
 // Apache Kafka's cleaner fails here, because it cannot create an empty batch from a legacy message.
 TEST_P(LegacyCleaning, last_batch_of_a_round_is_retained_as_an_empty_batch) {
-  add(old_, encode({.magic = 1, .offset = 0, .timestamp_ms = 1000, .value = "nobody's"}));
-  add(old_, encode({.magic = 1, .offset = 1, .timestamp_ms = 1001, .value = "nobody's"}));
-  put_file(world_, first_segment, old_);
+  add(legacy_bytes_, encode({.magic = 1, .offset = 0, .timestamp_ms = 1000, .value = "nobody's"}));
+  add(legacy_bytes_, encode({.magic = 1, .offset = 1, .timestamp_ms = 1001, .value = "nobody's"}));
+  put_file(world_, first_segment, legacy_bytes_);
   world_.config.is_compacted = true;
   world_.open();
   ASSERT_TRUE(now(world_.log->roll()));

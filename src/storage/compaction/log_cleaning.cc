@@ -16,7 +16,7 @@ using runtime::task;
 
 namespace {
 
-constexpr size_t kept_bytes_enough = 512 << 10;  // output per chunk; bounded because the shard itself writes it
+constexpr size_t max_chunk_output_bytes = 512 << 10;  // output per chunk; bounded because the shard itself writes it
 
 LastRecords last_records_of(const ProducerState& producers) {
   LastRecords last;
@@ -45,17 +45,17 @@ task<log_result<>> commit_records(Log& log) {
   co_return log_result<>{};
 }
 
-log_result<> check_sound(Segment& segment) {
-  if (!segment.trust().has_damage()) return {};
-  const DamagedRange& damage = segment.trust().damage().front();
-  return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("position {} of {} is corrupt: {}", damage.begin,
-                                                                      segment.path(FileKind::log), damage.reason)));
+log_result<> check_not_corrupt(Segment& segment) {
+  if (!segment.trust().has_corruption()) return {};
+  const CorruptRange& range = segment.trust().corrupt_ranges().front();
+  return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("position {} of {} is corrupt: {}", range.begin,
+                                                                      segment.path(FileKind::log), range.reason)));
 }
 
-class Round {
+class CleaningRound {
  public:
-  Round(Log& log, CleaningRange range, const CleaningTerms& terms)
-      : log_(log), range_(range), terms_(terms), map_(make_map(log, range, terms)) {}
+  CleaningRound(Log& log, CleaningRange range, const CleaningOptions& options)
+      : log_(log), range_(range), options_(options), map_(make_map(log, range, options)) {}
 
   task<log_result<CleaningOutcome>> run() {
     MOLDAU_CO_TRY(const bool is_built, co_await build_map());
@@ -81,10 +81,10 @@ class Round {
   }
 
  private:
-  static OffsetMap make_map(Log& log, const CleaningRange& range, const CleaningTerms& terms) {
+  static OffsetMap make_map(Log& log, const CleaningRange& range, const CleaningOptions& options) {
     const auto keys = static_cast<uint64_t>(std::max<int64_t>(range.first_uncleanable - range.first_dirty, 0));
     runtime::Environment& environment = log.environment();
-    return OffsetMap(terms.map, keys, KeyHasher(environment.random(), environment.random()));
+    return OffsetMap(options.map, keys, KeyHasher(environment.random(), environment.random()));
   }
 
   [[nodiscard]] CleaningRules make_rules() const {
@@ -106,29 +106,32 @@ class Round {
     co_return modified_ms - rules_.delete_retention_ms;
   }
 
-  [[nodiscard]] bool should_stop() const { return log_.is_offline() || (terms_.should_stop && terms_.should_stop()); }
+  [[nodiscard]] bool should_stop() const {
+    return log_.is_offline() || (options_.should_stop && options_.should_stop());
+  }
   task<void> throttle(uint64_t bytes) {
-    if (terms_.throttle && bytes > 0) co_await terms_.throttle(bytes);
+    if (options_.throttle && bytes > 0) co_await options_.throttle(bytes);
   }
 
   // Reads `segment` from `position` and passes its batches to `visit`, off the shard. A chunk ends after chunk_bytes or
   // when `should_yield()` is true; then `after_chunk(bytes)` runs on the shard. Returns false if the round must abort.
-  template <class Use, class HasEnough, class AfterTurn>
-  task<log_result<bool>> for_each_batch(SegmentPtr segment, uint32_t position, Use use, HasEnough has_enough,
-                                        AfterTurn after_turn) {
+  template <class Visit, class ShouldYield, class AfterChunk>
+  task<log_result<bool>> for_each_batch(SegmentPtr segment, uint32_t position, Visit visit, ShouldYield should_yield,
+                                        AfterChunk after_chunk) {
     MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
-    SegmentReader reader(std::move(file), position, segment->size_bytes(), terms_.io_buffer_bytes);
+    SegmentReader reader(std::move(file), position, segment->size_bytes(), options_.io_buffer_bytes);
     while (true) {
       if (should_stop()) co_return false;
-      log_result<uint64_t> taken;
+      log_result<uint64_t> bytes_read;
       co_await log_.environment().run_off_shard([&] {
-        taken = reader.take(use, [&](uint64_t bytes) { return bytes >= terms_.turn_bytes || has_enough(); });
+        bytes_read =
+            reader.read_batches(visit, [&](uint64_t bytes) { return bytes >= options_.chunk_bytes || should_yield(); });
       });
-      MOLDAU_CO_TRY(const uint64_t bytes, std::move(taken));
+      MOLDAU_CO_TRY(const uint64_t bytes, std::move(bytes_read));
       if (bytes == 0) co_return true;
       co_await throttle(bytes);
-      MOLDAU_CO_TRY(const bool goes_on, co_await after_turn(bytes));
-      if (!goes_on) co_return true;
+      MOLDAU_CO_TRY(const bool should_continue, co_await after_chunk(bytes));
+      if (!should_continue) co_return true;
     }
   }
 
@@ -137,22 +140,22 @@ class Round {
     CleanedTransactions transactions;
     MOLDAU_CO_TRY(const auto aborted, co_await log_.aborted_between(range_.first_dirty, range_.first_uncleanable));
     transactions.add_aborted(aborted);
-    MapBuilding building(map_, transactions, range_.first_dirty, rules_.limits);
+    OffsetMapBuilder builder(map_, transactions, range_.first_dirty, rules_.limits);
     bool is_full = false;
-    const auto use = [&](ByteView batch) -> log_result<bool> {
-      MOLDAU_TRY(const bool has_room, building.take(batch));
-      is_full = !has_room;
-      return has_room;
+    const auto visit = [&](ByteView batch) -> log_result<bool> {
+      MOLDAU_TRY(const bool has_capacity, builder.add_batch(batch));
+      is_full = !has_capacity;
+      return has_capacity;
     };
-    const auto after_turn = [&](uint64_t bytes) {
+    const auto after_chunk = [&](uint64_t bytes) {
       outcome_.map_bytes_read += bytes;
       return runtime::ready(log_result<bool>(!is_full));
     };
     for (size_t i = 0; i < dirty.size() && !is_full; ++i) {
       MOLDAU_CO_TRY(const uint32_t position, co_await dirty[i]->position_near(range_.first_dirty));
-      MOLDAU_CO_TRY(const bool goes_on,
-                    co_await for_each_batch(dirty[i], position, use, [] { return false; }, after_turn));
-      if (!goes_on) co_return false;
+      MOLDAU_CO_TRY(const bool should_continue,
+                    co_await for_each_batch(dirty[i], position, visit, [] { return false; }, after_chunk));
+      if (!should_continue) co_return false;
       const Offset end = i + 1 < dirty.size() ? dirty[i + 1]->base_offset() : range_.first_uncleanable;
       if (!is_full || MOLDAU_MUTANT("full-offset-map-taken-for-whole")) map_.set_latest_offset(end - 1);
     }
@@ -160,13 +163,13 @@ class Round {
   }
 
   task<log_result<std::vector<size_t>>> group(std::vector<SegmentPtr> segments) {
-    std::vector<SegmentMeasure> measures;
+    std::vector<SegmentSizes> sizes;
     for (const SegmentPtr& segment : segments) {
       MOLDAU_CO_TRY(const Segment::IndexSizes indexes, co_await segment->index_sizes());
-      measures.push_back({segment->base_offset(), segment->size_bytes(), indexes.offset_bytes, indexes.time_bytes});
+      sizes.push_back({segment->base_offset(), segment->size_bytes(), indexes.offset_bytes, indexes.time_bytes});
     }
     const LogConfig& config = log_.config();
-    co_return group_segments(measures, {config.segment_bytes, config.segment_index_bytes, range_.first_uncleanable});
+    co_return group_segments(sizes, {config.segment_bytes, config.segment_index_bytes, range_.first_uncleanable});
   }
 
   // Returns false if the round must abort, leaving the group unchanged.
@@ -175,8 +178,8 @@ class Round {
     auto is_written = co_await write_output(group, *output, transactions);
     // A reader or the scrubber may have found corruption in the meantime, which the cleaned segment would mask.
     for (const SegmentPtr& source : group)
-      if (auto sound = check_sound(*source); !sound && !MOLDAU_MUTANT("compaction-hides-new-damage"))
-        is_written = fail(std::move(sound.error()));
+      if (auto intact = check_not_corrupt(*source); !intact && !MOLDAU_MUTANT("compaction-hides-new-damage"))
+        is_written = fail(std::move(intact.error()));
     if (!is_written || !*is_written) {
       co_await log_.discard_cleaned_segment(std::move(output));
       co_return is_written;
@@ -188,9 +191,9 @@ class Round {
                                       CleanedTransactions& transactions) {
     const LastRecords last_records = last_records_of(log_.producers());
     BatchFilter filter(rules_, map_, last_records, transactions);
-    FilteredBatches kept;
-    const auto use = [&](ByteView batch) -> log_result<bool> {
-      MOLDAU_CHECK(filter.filter(batch, kept));
+    FilteredBatches retained;
+    const auto visit = [&](ByteView batch) -> log_result<bool> {
+      MOLDAU_CHECK(filter.filter(batch, retained));
       return true;
     };
     for (size_t i = 0; i < group.size(); ++i) {
@@ -204,34 +207,35 @@ class Round {
       transactions.add_aborted(aborted);
       MOLDAU_CO_TRY(const int64_t modified_ms, co_await group[i]->modified_ms());
       rules_.keeps_legacy_tombstones = modified_ms > legacy_horizon_ms_;
-      const auto has_enough = [&] { return kept.bytes.size() >= kept_bytes_enough; };
-      const auto after_turn = [&](uint64_t) { return write_kept(output, kept, transactions); };
-      MOLDAU_CO_TRY(const bool goes_on, co_await for_each_batch(group[i], 0, use, has_enough, after_turn));
-      if (!goes_on) co_return false;
+      const auto should_yield = [&] { return retained.bytes.size() >= max_chunk_output_bytes; };
+      const auto after_chunk = [&](uint64_t) { return write_retained(output, retained, transactions); };
+      MOLDAU_CO_TRY(const bool should_continue, co_await for_each_batch(group[i], 0, visit, should_yield, after_chunk));
+      if (!should_continue) co_return false;
     }
     outcome_.counts += filter.counts();
     co_return true;
   }
 
-  task<log_result<bool>> write_kept(Segment& output, FilteredBatches& kept, CleanedTransactions& transactions) {
-    if (!kept.headers.empty()) {
-      const Offset last = kept.headers.back().last_offset();
+  task<log_result<bool>> write_retained(Segment& output, FilteredBatches& retained, CleanedTransactions& transactions) {
+    if (!retained.headers.empty()) {
+      const Offset last = retained.headers.back().last_offset();
       if (!output.can_hold(last))
         co_return fail(Error(protocol::ErrorCode::corrupt_message,
                              fmt::format("index offset overflow: offset {} is too far from segment base offset {}",
                                          last, output.base_offset())));
-      const ByteView parts[] = {kept.bytes};
-      MOLDAU_CO_CHECK(co_await output.append(parts, kept.headers, log_.config()));
-      co_await throttle(kept.bytes.size());
-      kept.clear();
+      const ByteView parts[] = {retained.bytes};
+      MOLDAU_CO_CHECK(co_await output.append(parts, retained.headers, log_.config()));
+      co_await throttle(retained.bytes.size());
+      retained.clear();
     }
-    for (const AbortedTransaction& aborted : transactions.take_kept_aborted()) co_await output.append_aborted(aborted);
+    for (const AbortedTransaction& aborted : transactions.drain_retained_aborted())
+      co_await output.append_aborted(aborted);
     co_return true;
   }
 
   Log& log_;
   CleaningRange range_;
-  const CleaningTerms& terms_;
+  const CleaningOptions& options_;
   OffsetMap map_;
   CleaningRules rules_;
   int64_t legacy_horizon_ms_ = 0;
@@ -241,28 +245,29 @@ class Round {
 }  // namespace
 
 // Verify before cleaning: the cleaned segment would permanently make a corrupt base offset or leader epoch look valid.
-static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningTerms& terms) {
+static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningOptions& options) {
   for (const SegmentPtr& segment : log.segments_between(Offset(0), end)) {
     if (MOLDAU_MUTANT("compaction-believes-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
-    (void)segment->review_trust(log.environment().wall_clock_ms());
+    (void)segment->refresh_trust(log.environment().wall_clock_ms());
     // An empty file has no bytes to verify, but it may have lost its contents.
-    const bool is_unexamined = segment->size_bytes() == 0 && !segment->trust().is_judged();
-    if (is_unexamined || segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
-      MOLDAU_CO_CHECK(co_await log.examine(segment, {.throttle = terms.throttle, .should_stop = terms.should_stop}));
-    MOLDAU_CO_CHECK(check_sound(*segment));
+    const bool is_unverified = segment->size_bytes() == 0 && !segment->trust().is_fully_scanned();
+    if (is_unverified || segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
+      MOLDAU_CO_CHECK(
+          co_await log.verify_segment(segment, {.throttle = options.throttle, .should_stop = options.should_stop}));
+    MOLDAU_CO_CHECK(check_not_corrupt(*segment));
   }
   co_return log_result<>{};
 }
 
-task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningTerms& terms) {
+task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningOptions& options) {
   MOLDAU_ASSERT(range.first_dirty <= range.first_uncleanable);
-  MOLDAU_ASSERT_MSG(terms.map.keys_max() >= 1, "the offset map must have capacity for at least one key");
+  MOLDAU_ASSERT_MSG(options.map.max_keys() >= 1, "the offset map must have capacity for at least one key");
   if (range.first_dirty == range.first_uncleanable)
     co_return CleaningOutcome{.is_finished = true, .next_dirty = range.first_dirty};
   MOLDAU_CO_CHECK(co_await commit_records(log));
-  MOLDAU_CO_CHECK(co_await verify_sources(log, range.first_uncleanable, terms));
-  Round round(log, range, terms);
+  MOLDAU_CO_CHECK(co_await verify_sources(log, range.first_uncleanable, options));
+  CleaningRound round(log, range, options);
   co_return co_await round.run();
 }
 

@@ -16,10 +16,10 @@
 
 namespace moldau::storage {
 
-struct CleaningTerms {
+struct CleaningOptions {
   OffsetMapLimits map;
   uint32_t io_buffer_bytes = 256 * 1024;  // read block size
-  uint64_t turn_bytes = 4U << 20;         // bytes processed off the shard before returning to it
+  uint64_t chunk_bytes = 4U << 20;        // bytes processed off the shard before returning to it
   // Waits until `bytes` more bytes may be read or written. Empty means unthrottled.
   std::function<runtime::task<void>(uint64_t bytes)> throttle;
   // Polled between chunks; returning true aborts the round.
@@ -41,6 +41,6 @@ struct CleaningOutcome {
 
 // Cleans [first_dirty, first_uncleanable), or as much as fits in the offset map. The log must stay open until this
 // completes.
-runtime::task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningTerms& terms);
+runtime::task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningOptions& options);
 
 }  // namespace moldau::storage

@@ -14,7 +14,7 @@ constexpr int64_t start_ms = 1'750'000'000'000;
 struct CompactedWorld : LogWorld {
   CompactedWorld() {
     config.is_compacted = true;
-    config.is_deleted = false;
+    config.has_delete_policy = false;
     config.index_interval_bytes = 1;
     config.file_delete_delay_ms = 0;
     config.timestamp_after_max_ms = INT64_MAX;
@@ -32,8 +32,9 @@ struct CompactedWorld : LogWorld {
     EXPECT_TRUE(found) << found.error().message;
     return found.value_or(CleanableLog());
   }
-  log_result<CleaningOutcome> clean(std::optional<Offset> checkpoint = std::nullopt, CleaningTerms terms = {}) {
-    return now(clean_log(*log, measure(checkpoint).range, terms));
+  log_result<CleaningOutcome> clean(std::optional<Offset> checkpoint = std::nullopt,
+                                    CleaningOptions cleaning_options = {}) {
+    return now(clean_log(*log, measure(checkpoint).range, cleaning_options));
   }
   std::map<std::string, Bytes> contents() {
     std::map<std::string, Bytes> all;
@@ -89,13 +90,13 @@ TEST(LogCleaning, makes_records_durable_before_cleaning) {
   ASSERT_LT(world.log->durable_end_offset(), Offset(3));
   const CleanableLog found = world.measure();
   ASSERT_EQ(found.range.first_uncleanable, Offset(2));
-  CleaningTerms terms;
+  CleaningOptions cleaning_options;
   Offset durable = no_offset;
-  terms.should_stop = [&] {
+  cleaning_options.should_stop = [&] {
     if (durable == no_offset) durable = world.log->durable_end_offset();
     return false;
   };
-  ASSERT_TRUE(now(clean_log(*world.log, found.range, terms)));
+  ASSERT_TRUE(now(clean_log(*world.log, found.range, cleaning_options)));
   EXPECT_EQ(durable, Offset(3)) << "when the first block was read";
 }
 
@@ -106,7 +107,7 @@ TEST(LogCleaning, concurrent_flush_failure_aborts_the_round_without_changes) {
   const Offset durable = world.log->durable_end_offset();
   ASSERT_LT(durable, Offset(3));
   const auto before = world.contents();
-  world.environment.disk.while_syncing = [&] { world.health->set_offline("another flush has failed"); };
+  world.environment.disk.on_sync = [&] { world.health->set_offline("another flush has failed"); };
   const auto outcome = now(clean_log(*world.log, range, {}));
   ASSERT_FALSE(outcome) << "the round relied on records that are not durable";
   EXPECT_EQ(outcome.error().code, protocol::ErrorCode::kafka_storage_error);
@@ -118,9 +119,9 @@ TEST(LogCleaning, concurrent_flush_failure_aborts_the_round_without_changes) {
 TEST(LogCleaning, readers_of_a_replaced_segment_can_continue) {
   for (const size_t open_files : {4U, 64U}) {
     CompactedWorld world;
-    OpenFiles few(world.environment.disk, open_files);
+    OpenFiles file_cache(world.environment.disk, open_files);
     LogOptions options = world.options();
-    options.open_files = &few;
+    options.open_files = &file_cache;
     world.open(std::move(options));
     for (int i = 0; i < 20; ++i) world.put("a", "value");
     world.roll();
@@ -139,9 +140,9 @@ TEST(LogCleaning, readers_of_a_replaced_segment_can_continue) {
     EXPECT_EQ((*found)->base_offset, Offset(7));
     const auto file = now(held->log_file());
     ASSERT_TRUE(file);
-    Bytes again(bytes.size());
-    ASSERT_EQ(now((*file)->read_at(0, again)), again.size());
-    EXPECT_EQ(again, bytes);
+    Bytes reread(bytes.size());
+    ASSERT_EQ(now((*file)->read_at(0, reread)), reread.size());
+    EXPECT_EQ(reread, bytes);
     world.crash();
   }
 }
@@ -196,7 +197,7 @@ TEST(LogCleaning, failed_sync_takes_the_directory_offline_before_any_swap) {
 
 TEST(LogCleaning, output_is_discarded_if_retention_deleted_a_source_segment) {
   CompactedWorld world;
-  world.config.is_deleted = true;
+  world.config.has_delete_policy = true;
   world.open();
   world.put("a", "1");
   world.roll();
@@ -217,10 +218,10 @@ TEST(LogCleaning, stops_between_blocks_on_request) {
   world.open();
   for (int i = 0; i < 10; ++i) world.put("a", "value");
   world.roll();
-  CleaningTerms terms;
-  int asked = 0;
-  terms.should_stop = [&asked] { return ++asked > 2; };
-  const auto outcome = world.clean(std::nullopt, terms);
+  CleaningOptions cleaning_options;
+  int polls = 0;
+  cleaning_options.should_stop = [&polls] { return ++polls > 2; };
+  const auto outcome = world.clean(std::nullopt, cleaning_options);
   ASSERT_TRUE(outcome);
   EXPECT_FALSE(outcome->is_finished);
   EXPECT_TRUE(world.leftovers().empty());
@@ -231,13 +232,13 @@ TEST(LogCleaning, resumes_where_the_offset_map_filled_up) {
   world.open();
   for (const char* key : {"a", "b", "c", "d", "a", "b"}) world.put(key, "v");
   world.roll();
-  CleaningTerms terms;
-  terms.map = {OffsetMapLimits::slot_bytes * 3, 1.0};
-  const auto first = world.clean(std::nullopt, terms);
+  CleaningOptions cleaning_options;
+  cleaning_options.map = {OffsetMapLimits::slot_bytes * 3, 1.0};
+  const auto first = world.clean(std::nullopt, cleaning_options);
   ASSERT_TRUE(first);
   EXPECT_EQ(first->next_dirty, Offset(3));
   EXPECT_EQ(first->counts.records_written, 6U);
-  const auto second = world.clean(first->next_dirty, terms);
+  const auto second = world.clean(first->next_dirty, cleaning_options);
   ASSERT_TRUE(second);
   EXPECT_EQ(second->next_dirty, Offset(6));
   EXPECT_EQ(second->counts.records_written, 4U);
@@ -314,11 +315,11 @@ TEST(CleanableLog, invalid_checkpoint_resets_to_the_log_start_offset) {
   world.put("a", "2");
   world.roll();
   ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
-  for (const Offset wrong : {Offset(0), Offset(3)}) {
-    EXPECT_TRUE(world.measure(wrong).is_checkpoint_wrong);
-    EXPECT_EQ(world.measure(wrong).range.first_dirty, Offset(1));
+  for (const Offset invalid : {Offset(0), Offset(3)}) {
+    EXPECT_TRUE(world.measure(invalid).is_checkpoint_invalid);
+    EXPECT_EQ(world.measure(invalid).range.first_dirty, Offset(1));
   }
-  EXPECT_FALSE(world.measure(Offset(2)).is_checkpoint_wrong);
+  EXPECT_FALSE(world.measure(Offset(2)).is_checkpoint_invalid);
 }
 
 }  // namespace

@@ -9,18 +9,19 @@
 
 namespace moldau::storage {
 
-class MapBuilding {
+class OffsetMapBuilder {
  public:
   // `map` and `transactions` must outlive the builder. `transactions` must contain the aborted transactions that
   // overlap the dirty range.
-  MapBuilding(OffsetMap& map, CleanedTransactions& transactions, Offset first_dirty, DecompressionLimits limits = {})
+  OffsetMapBuilder(OffsetMap& map, CleanedTransactions& transactions, Offset first_dirty,
+                   DecompressionLimits limits = {})
       : map_(map), transactions_(transactions), first_dirty_(first_dirty), limits_(limits) {}
 
   // Adds a batch, which may be partly or entirely below the first dirty offset. Returns false if the map is full.
-  [[nodiscard]] log_result<bool> take(ByteView batch);
+  [[nodiscard]] log_result<bool> add_batch(ByteView batch);
 
  private:
-  [[nodiscard]] log_result<> take_legacy_records(const protocol::RecordBatchHeader& header, ByteView batch);
+  [[nodiscard]] log_result<> hash_legacy_records(const protocol::RecordBatchHeader& header, ByteView batch);
 
   OffsetMap& map_;
   CleanedTransactions& transactions_;
@@ -28,11 +29,11 @@ class MapBuilding {
   DecompressionLimits limits_;
   // Scratch space for the current batch, reused to avoid allocations.
   Bytes decompressed_;
-  struct Hashed {
+  struct HashedRecord {
     KeyHash key;
     Offset offset;
   };
-  std::vector<Hashed> records_;
+  std::vector<HashedRecord> records_;
 };
 
 }  // namespace moldau::storage

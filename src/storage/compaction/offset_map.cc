@@ -11,10 +11,10 @@
 namespace moldau::storage {
 
 // At 24 bytes per slot, this fits in a core's private cache.
-static constexpr uint64_t first_slots_most = 32 * 1024;
-static constexpr uint64_t growth = 8;
+static constexpr uint64_t max_initial_slots = 32 * 1024;
+static constexpr uint64_t growth_factor = 8;
 
-uint64_t OffsetMapLimits::keys_max() const {
+uint64_t OffsetMapLimits::max_keys() const {
   // Always allow at least one key, or a round could make no progress. (The load factor may be NaN.)
   const double factor = load_factor > 0 ? std::min(load_factor, 1.0) : 0.0;
   return std::max(static_cast<uint64_t>(static_cast<double>(slots()) * factor), uint64_t{1});
@@ -22,17 +22,17 @@ uint64_t OffsetMapLimits::keys_max() const {
 
 void OffsetMap::Free::operator()(Slot* slots) const { std::free(slots); }
 
-OffsetMap::OffsetMap(const OffsetMapLimits& limits, uint64_t keys_expected, KeyHasher hasher)
-    : hasher_(hasher), keys_allowed_(limits.keys_max()), keys_max_(keys_allowed_) {
-  constexpr uint64_t fewest_slots = 16;
+OffsetMap::OffsetMap(const OffsetMapLimits& limits, uint64_t expected_keys, KeyHasher hasher)
+    : hasher_(hasher), key_limit_(limits.max_keys()), max_keys_(key_limit_) {
+  constexpr uint64_t min_slots = 16;
   // Stay within the budget and, if it permits, leave a quarter of the slots empty.
-  const uint64_t wanted = std::min(keys_expected, keys_max_);
-  slot_count_max_ = std::max(std::min(wanted + wanted / 3 + fewest_slots, limits.slots()), uint64_t{1});
-  keys_max_ = std::min(keys_max_, slot_count_max_);
+  const uint64_t key_count = std::min(expected_keys, max_keys_);
+  max_slot_count_ = std::max(std::min(key_count + key_count / 3 + min_slots, limits.slots()), uint64_t{1});
+  max_keys_ = std::min(max_keys_, max_slot_count_);
   // Derive the initial size from the final size, so that no resize is wasted on a small increase.
-  uint64_t first = slot_count_max_;
-  while (first > first_slots_most) first = first / growth + 1;
-  allocate(first);
+  uint64_t initial_slots = max_slot_count_;
+  while (initial_slots > max_initial_slots) initial_slots = initial_slots / growth_factor + 1;
+  allocate(initial_slots);
 }
 
 void OffsetMap::allocate(uint64_t slot_count) {
@@ -40,81 +40,81 @@ void OffsetMap::allocate(uint64_t slot_count) {
   MOLDAU_ASSERT_MSG(slots_ != nullptr, "out of memory for the log cleaner's offset map");
   prefer_huge_pages(slots_.get(), slot_count * sizeof(Slot));
   slot_count_ = slot_count;
-  keys_now_ = slot_count == slot_count_max_ ? keys_max_ : slot_count - slot_count / 4;
+  capacity_ = slot_count == max_slot_count_ ? max_keys_ : slot_count - slot_count / 4;
   size_ = 0;
 }
 
 void OffsetMap::grow() {
-  const std::unique_ptr<Slot[], Free> before = std::move(slots_);
-  const uint64_t count_before = slot_count_;
-  allocate(std::min(slot_count_ * growth, slot_count_max_));
+  const std::unique_ptr<Slot[], Free> old_slots = std::move(slots_);
+  const uint64_t old_count = slot_count_;
+  allocate(std::min(slot_count_ * growth_factor, max_slot_count_));
   // Slots are in hash order, so both tables are traversed sequentially.
-  for (uint64_t at = 0; at < count_before; ++at)
-    if (before[at].next_offset != 0) place(before[at]);
+  for (uint64_t index = 0; index < old_count; ++index)
+    if (old_slots[index].next_offset != 0) insert(old_slots[index]);
 }
 
-uint64_t OffsetMap::home_of(uint64_t high) const {
+uint64_t OffsetMap::home_slot(uint64_t high) const {
   return static_cast<uint64_t>((static_cast<__uint128_t>(high) * slot_count_) >> 64);
 }
 
-uint64_t OffsetMap::distance_from_home(uint64_t at) const {
-  const uint64_t home = home_of(slots_[at].high);
-  return at >= home ? at - home : at + slot_count_ - home;
+uint64_t OffsetMap::probe_distance(uint64_t index) const {
+  const uint64_t home = home_slot(slots_[index].high);
+  return index >= home ? index - home : index + slot_count_ - home;
 }
 
 KeyHash OffsetMap::hash(ByteView key) const {
   const KeyHash hash = hasher_(key);
-  __builtin_prefetch(&slots_[home_of(hash.high)]);
+  __builtin_prefetch(&slots_[home_slot(hash.high)]);
   return hash;
 }
 
 bool OffsetMap::put(const KeyHash& key, Offset offset) {
   MOLDAU_ASSERT(offset >= Offset(0));
-  if (size_ >= keys_now_) [[unlikely]] {
-    if (slot_count_ == slot_count_max_) return false;
+  if (size_ >= capacity_) [[unlikely]] {
+    if (slot_count_ == max_slot_count_) return false;
     grow();
   }
-  place({key.high, key.low, offset.value() + 1});
+  insert({key.high, key.low, offset.value() + 1});
   latest_offset_ = offset;
   return true;
 }
 
-void OffsetMap::place(Slot coming) {
-  const uint64_t high = coming.high;
-  const uint64_t low = coming.low;
+void OffsetMap::insert(Slot incoming) {
+  const uint64_t high = incoming.high;
+  const uint64_t low = incoming.low;
   bool is_placed = false;  // once true, `incoming` holds a displaced entry
   uint64_t distance = 0;
-  for (uint64_t at = home_of(high);; at = next(at), ++distance) {
-    Slot& here = slots_[at];
-    if (here.next_offset == 0) {
-      here = coming;
+  for (uint64_t index = home_slot(high);; index = next(index), ++distance) {
+    Slot& slot = slots_[index];
+    if (slot.next_offset == 0) {
+      slot = incoming;
       ++size_;
       return;
     }
-    if (!is_placed && here.high == high && here.low == low) {
-      if (!MOLDAU_MUTANT("offset-map-keeps-the-oldest")) here.next_offset = coming.next_offset;
+    if (!is_placed && slot.high == high && slot.low == low) {
+      if (!MOLDAU_MUTANT("offset-map-keeps-the-oldest")) slot.next_offset = incoming.next_offset;
       return;
     }
-    const uint64_t distance_here = distance_from_home(at);
-    if (distance_here < distance) {
-      std::swap(here, coming);
-      distance = distance_here;
+    const uint64_t slot_distance = probe_distance(index);
+    if (slot_distance < distance) {
+      std::swap(slot, incoming);
+      distance = slot_distance;
       is_placed = true;
     }
   }
 }
 
 std::optional<Offset> OffsetMap::find(const KeyHash& key) const {
-  uint64_t at = home_of(key.high);
-  for (uint64_t distance = 0; distance < slot_count_; ++distance, at = next(at)) {
-    const Slot& here = slots_[at];
-    if (here.next_offset == 0) return std::nullopt;
-    if (here.high == key.high && here.low == key.low) return Offset(here.next_offset - 1);
-    if (distance_from_home(at) < distance) return std::nullopt;
+  uint64_t index = home_slot(key.high);
+  for (uint64_t distance = 0; distance < slot_count_; ++distance, index = next(index)) {
+    const Slot& slot = slots_[index];
+    if (slot.next_offset == 0) return std::nullopt;
+    if (slot.high == key.high && slot.low == key.low) return Offset(slot.next_offset - 1);
+    if (probe_distance(index) < distance) return std::nullopt;
   }
   return std::nullopt;
 }
 
-double OffsetMap::utilization() const { return static_cast<double>(size_) / static_cast<double>(keys_allowed_); }
+double OffsetMap::utilization() const { return static_cast<double>(size_) / static_cast<double>(key_limit_); }
 
 }  // namespace moldau::storage

@@ -24,14 +24,14 @@ struct OffsetMapLimits {
   double load_factor = 0.9;
 
   [[nodiscard]] uint64_t slots() const { return memory_bytes / slot_bytes; }
-  [[nodiscard]] uint64_t keys_max() const;
+  [[nodiscard]] uint64_t max_keys() const;
 };
 
 class OffsetMap {
  public:
   // `expected_keys` is an upper bound on the number of keys. If the limits allow fewer, put() reports when the map is
   // full.
-  OffsetMap(const OffsetMapLimits& limits, uint64_t keys_expected, KeyHasher hasher);
+  OffsetMap(const OffsetMapLimits& limits, uint64_t expected_keys, KeyHasher hasher);
 
   // Hashes a key for put() and find(), and prefetches its slot. Hash all keys of a batch before the first lookup,
   // because cache misses dominate the map's cost.
@@ -64,17 +64,17 @@ class OffsetMap {
   void allocate(uint64_t slot_count);
   void grow();
   // Inserts an entry, or updates the offset if its key exists.
-  void place(Slot coming);
-  [[nodiscard]] uint64_t home_of(uint64_t high) const;
-  [[nodiscard]] uint64_t distance_from_home(uint64_t at) const;
-  [[nodiscard]] uint64_t next(uint64_t at) const { return at + 1 == slot_count_ ? 0 : at + 1; }
+  void insert(Slot incoming);
+  [[nodiscard]] uint64_t home_slot(uint64_t high) const;
+  [[nodiscard]] uint64_t probe_distance(uint64_t index) const;
+  [[nodiscard]] uint64_t next(uint64_t index) const { return index + 1 == slot_count_ ? 0 : index + 1; }
 
   KeyHasher hasher_;
-  uint64_t keys_allowed_;    // from OffsetMapLimits
-  uint64_t keys_max_;        // also capped by the expected key count
-  uint64_t slot_count_max_;  // growth limit
+  uint64_t key_limit_;       // from OffsetMapLimits
+  uint64_t max_keys_;        // also capped by the expected key count
+  uint64_t max_slot_count_;  // growth limit
   uint64_t slot_count_ = 0;
-  uint64_t keys_now_ = 0;  // key capacity of the current table
+  uint64_t capacity_ = 0;  // key capacity of the current table
   std::unique_ptr<Slot[], Free> slots_;
   uint64_t size_ = 0;
   Offset latest_offset_ = no_offset;

@@ -103,10 +103,10 @@ TEST(OffsetMap, matches_std_map_at_full_load) {
       const std::string key = std::to_string(random() % (2 * slots));
       ASSERT_TRUE(map.put(map.hash(as_bytes(key)), Offset(offset)));
       model[key] = Offset(offset);
-      const std::string asked = std::to_string(random() % (2 * slots));
-      const auto known = model.find(asked);
-      ASSERT_EQ(map.find(map.hash(as_bytes(asked))),
-                known == model.end() ? std::nullopt : std::optional(known->second));
+      const std::string lookup_key = std::to_string(random() % (2 * slots));
+      const auto entry = model.find(lookup_key);
+      ASSERT_EQ(map.find(map.hash(as_bytes(lookup_key))),
+                entry == model.end() ? std::nullopt : std::optional(entry->second));
     }
     for (uint64_t i = 0; i < 2 * slots; ++i) {
       const std::string key = std::to_string(i);

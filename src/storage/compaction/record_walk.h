@@ -15,18 +15,18 @@
 
 namespace moldau::storage {
 
-struct WalkedRecord {
+struct RawRecord {
   int64_t timestamp_delta = 0;
   int32_t offset_delta = 0;
   std::optional<ByteView> key;
   bool has_value = false;
-  ByteView whole;             // including the length prefix
-  ByteView behind_timestamp;  // from the offset delta to the end
+  ByteView encoded;          // including the length prefix
+  ByteView after_timestamp;  // from the offset delta to the end
 };
 
 // Parses and consumes the first record of `rest`.
-[[nodiscard]] result<WalkedRecord, protocol::BatchError> walk_record(ByteView& rest);
+[[nodiscard]] result<RawRecord, protocol::BatchError> parse_raw_record(ByteView& rest);
 // Appends the record with a new timestamp delta.
-void append_walked(Bytes& to, const WalkedRecord& record, int64_t timestamp_delta);
+void append_raw_record(Bytes& to, const RawRecord& record, int64_t timestamp_delta);
 
 }  // namespace moldau::storage

@@ -10,7 +10,7 @@
 
 namespace moldau::storage {
 
-struct SegmentMeasure {
+struct SegmentSizes {
   Offset base_offset;
   uint64_t size_bytes = 0;
   uint64_t offset_index_bytes = 0;
@@ -24,6 +24,6 @@ struct GroupLimits {
 };
 
 // Returns the number of segments in each group. `segments` must be sorted by base offset.
-[[nodiscard]] std::vector<size_t> group_segments(std::span<const SegmentMeasure> segments, const GroupLimits& limits);
+[[nodiscard]] std::vector<size_t> group_segments(std::span<const SegmentSizes> segments, const GroupLimits& limits);
 
 }  // namespace moldau::storage

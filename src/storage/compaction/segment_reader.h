@@ -19,8 +19,8 @@ class SegmentReader {
   // with the bytes read in this call, returns true. Returns the bytes read, or 0 at the end. Blocks on disk I/O, so
   // call it off the shard: several blocks then cost a single thread handoff, and each is processed while it is in the
   // CPU cache.
-  template <class Use, class HasEnough>
-  log_result<uint64_t> take(Use use, HasEnough has_enough);
+  template <class Visit, class ShouldYield>
+  log_result<uint64_t> read_batches(Visit visit, ShouldYield should_yield);
 
  private:
   // The next block of one or more complete batches; empty at the end. Valid until the next call. A trailing partial
@@ -37,22 +37,22 @@ class SegmentReader {
   Offset next_offset_{0};
 };
 
-template <class Use, class HasEnough>
-log_result<uint64_t> SegmentReader::take(Use use, HasEnough has_enough) {
-  uint64_t taken = 0;
+template <class Visit, class ShouldYield>
+log_result<uint64_t> SegmentReader::read_batches(Visit visit, ShouldYield should_yield) {
+  uint64_t bytes_read = 0;
   do {
     MOLDAU_TRY(const ByteView block, next());
     if (block.empty()) break;
-    taken += block.size();
+    bytes_read += block.size();
     for (size_t at = 0;;) {
       MOLDAU_TRY(const std::optional<ByteView> batch, batch_at(block, at));
       if (!batch) break;
-      MOLDAU_TRY(const bool goes_on, use(*batch));
-      if (!goes_on) return taken;
+      MOLDAU_TRY(const bool should_continue, visit(*batch));
+      if (!should_continue) return bytes_read;
       at += batch->size();
     }
-  } while (!has_enough(taken));
-  return taken;
+  } while (!should_yield(bytes_read));
+  return bytes_read;
 }
 
 }  // namespace moldau::storage

@@ -12,12 +12,12 @@ namespace moldau::storage::test {
 namespace {
 
 // Filters aborted transactions from fetched batches, as Kafka's consumer does.
-class AbortedAtRead {
+class AbortedTransactionFilter {
  public:
-  explicit AbortedAtRead(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
+  explicit AbortedTransactionFilter(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
     std::ranges::sort(ranges_, {}, &AbortedRange::first_offset);
   }
-  bool hides(const NaiveBatch& batch) {
+  bool should_skip(const NaiveBatch& batch) {
     for (; next_ < ranges_.size() && ranges_[next_].first_offset <= batch.last_offset; ++next_)
       producers_.insert(ranges_[next_].producer_id);
     if (batch.is_control && !batch.is_commit() && !batch.records.empty()) producers_.erase(batch.producer_id);
@@ -32,19 +32,20 @@ class AbortedAtRead {
 
 }  // namespace
 
-bool LogStory::is_known_as(const NaiveProducer& producer, const ProducerEntry* entry) const {
+bool LogScenario::matches_producer(const NaiveProducer& producer, const ProducerEntry* entry) const {
   if (entry == nullptr || entry->epoch != producer.epoch || entry->last_sequence() != producer.last_sequence)
     return false;
   const Offset first = entry->transaction_first_offset;
   // Below the log start offset, which is unreadable anyway, the log may track a first offset whose batch no longer
   // exists.
-  return first == producer.open_from ||
-         (first != no_offset && first < producer.open_from && producer.open_from < naive_.start);
+  return first == producer.transaction_first_offset ||
+         (first != no_offset && first < producer.transaction_first_offset &&
+          producer.transaction_first_offset < naive_.start);
 }
 
 // Returns all batches in the segment files. This includes those below the log start offset, which compaction still
 // processes.
-task<std::vector<NaiveBatch>> LogStory::everything() {
+task<std::vector<NaiveBatch>> LogScenario::read_all_batches() {
   std::vector<NaiveBatch> all;
   for (const SegmentInfo& segment : log_->segments()) {
     const auto bytes = co_await runtime::read_file(
@@ -57,7 +58,7 @@ task<std::vector<NaiveBatch>> LogStory::everything() {
   co_return all;
 }
 
-task<std::vector<NaiveBatch>> LogStory::consume(ReadIsolation isolation) {
+task<std::vector<NaiveBatch>> LogScenario::consume(ReadIsolation isolation) {
   std::vector<NaiveBatch> consumed;
   Offset at = log_->log_start_offset();
   while (true) {
@@ -65,21 +66,21 @@ task<std::vector<NaiveBatch>> LogStory::consume(ReadIsolation isolation) {
     EXPECT_TRUE(read) << read.error().message;
     if (!read || read->size_bytes == 0) co_return consumed;
     Bytes bytes(read->size_bytes);
-    const auto got = co_await read->file->read_at(read->position, bytes);
-    EXPECT_TRUE(got && *got == bytes.size());
-    AbortedAtRead aborted(read->aborted);
+    const auto bytes_read = co_await read->file->read_at(read->position, bytes);
+    EXPECT_TRUE(bytes_read && *bytes_read == bytes.size());
+    AbortedTransactionFilter aborted(read->aborted);
     const Offset before = at;
     for (NaiveBatch& batch : decode_batches(bytes)) {
       EXPECT_GE(batch.last_offset, at);
       at = batch.next_offset();
-      if (isolation != ReadIsolation::committed || !aborted.hides(batch)) consumed.push_back(std::move(batch));
+      if (isolation != ReadIsolation::committed || !aborted.should_skip(batch)) consumed.push_back(std::move(batch));
     }
     EXPECT_GT(at, before);
     if (at <= before) co_return consumed;
   }
 }
 
-task<void> LogStory::check() {
+task<void> LogScenario::check() {
   check_offsets();
   check_producers();
   co_await check_read();
@@ -87,7 +88,7 @@ task<void> LogStory::check() {
   if (pick(10) == 0) co_await check_all();
 }
 
-void LogStory::check_offsets() {
+void LogScenario::check_offsets() {
   EXPECT_EQ(log_->log_start_offset(), naive_.start);
   EXPECT_EQ(log_->log_end_offset(), naive_.end);
   EXPECT_EQ(log_->high_watermark(), naive_.high_watermark);
@@ -104,24 +105,24 @@ void LogStory::check_offsets() {
 }
 
 // Checks the state that the log needs to accept each producer's next batch.
-void LogStory::check_producers() {
+void LogScenario::check_producers() {
   const auto producers = naive_.producers();
   for (const auto& [id, entry] : log_->producers().producers())
     EXPECT_TRUE(producers.contains(id) || retired_.contains(id))
         << "producer " << id.value() << " should have been removed";
   for (const auto& [id, producer] : producers) {
     const ProducerEntry* entry = log_->producers().find(id);
-    if (retired_.contains(id) || is_known_as(producer, entry)) continue;
+    if (retired_.contains(id) || matches_producer(producer, entry)) continue;
     ADD_FAILURE() << fmt::format("producer {} has state: {}; expected: epoch {}, sequence {}, open from {}", id,
                                  entry == nullptr
                                      ? "none"
                                      : fmt::format("epoch {}, sequence {}, open from {}", entry->epoch,
                                                    entry->last_sequence(), entry->transaction_first_offset),
-                                 producer.epoch, producer.last_sequence, producer.open_from);
+                                 producer.epoch, producer.last_sequence, producer.transaction_first_offset);
   }
 }
 
-task<void> LogStory::check_read() {
+task<void> LogScenario::check_read() {
   const auto isolation = std::array{ReadIsolation::log_end, ReadIsolation::high_watermark,
                                     ReadIsolation::committed}[static_cast<size_t>(pick(3))];
   const Offset from = naive_.start + pick(naive_.end - naive_.start + 1);
@@ -140,36 +141,36 @@ task<void> LogStory::check_read() {
   EXPECT_EQ(read->first_batch_offset, expected.front().base_offset) << "from " << from.value();
   if (!read->file) co_return;
   Bytes bytes(read->size_bytes);
-  const auto got = co_await read->file->read_at(read->position, bytes);
-  EXPECT_TRUE(got && *got == bytes.size());
-  const std::vector<NaiveBatch> given = decode_batches(bytes);
-  EXPECT_FALSE(given.empty());
-  EXPECT_LE(given.size(), expected.size());
-  for (size_t i = 0; i < std::min(given.size(), expected.size()); ++i) EXPECT_EQ(given[i], expected[i]);
+  const auto bytes_read = co_await read->file->read_at(read->position, bytes);
+  EXPECT_TRUE(bytes_read && *bytes_read == bytes.size());
+  const std::vector<NaiveBatch> actual = decode_batches(bytes);
+  EXPECT_FALSE(actual.empty());
+  EXPECT_LE(actual.size(), expected.size());
+  for (size_t i = 0; i < std::min(actual.size(), expected.size()); ++i) EXPECT_EQ(actual[i], expected[i]);
 }
 
-task<void> LogStory::check_time() {
-  const int64_t wanted_ms = now_ms() - pick(pick(2) == 0 ? 2'000 : 60'000) + 300;
-  const auto found = co_await log_->offset_for_timestamp(wanted_ms);
+task<void> LogScenario::check_time() {
+  const int64_t target_ms = now_ms() - pick(pick(2) == 0 ? 2'000 : 60'000) + 300;
+  const auto found = co_await log_->offset_for_timestamp(target_ms);
   EXPECT_TRUE(found) << found.error().message;
   if (!found) co_return;
-  const auto expected = naive_.first_of_time(wanted_ms);
-  EXPECT_EQ(found->has_value(), expected.has_value()) << "lookup of timestamp " << wanted_ms;
+  const auto expected = naive_.offset_for_timestamp(target_ms);
+  EXPECT_EQ(found->has_value(), expected.has_value()) << "lookup of timestamp " << target_ms;
   if (!*found || !expected) co_return;
-  EXPECT_EQ((*found)->offset, expected->offset) << "lookup of timestamp " << wanted_ms;
+  EXPECT_EQ((*found)->offset, expected->offset) << "lookup of timestamp " << target_ms;
   EXPECT_EQ((*found)->timestamp_ms, expected->timestamp_ms);
   EXPECT_EQ((*found)->leader_epoch, expected->leader_epoch);
 }
 
-task<void> LogStory::check_all() {
+task<void> LogScenario::check_all() {
   for (const auto isolation : {ReadIsolation::log_end, ReadIsolation::committed}) {
     const std::vector<NaiveBatch> consumed = co_await consume(isolation);
     const std::vector<NaiveBatch> expected = naive_.readable(naive_.start, isolation);
-    const auto [one, other] = std::ranges::mismatch(consumed, expected);
-    if (one != consumed.end())
-      EXPECT_EQ(*one, other == expected.end() ? NaiveBatch{} : *other);
-    else if (other != expected.end())
-      ADD_FAILURE() << "missing: " << test::describe(*other);
+    const auto [actual_it, expected_it] = std::ranges::mismatch(consumed, expected);
+    if (actual_it != consumed.end())
+      EXPECT_EQ(*actual_it, expected_it == expected.end() ? NaiveBatch{} : *expected_it);
+    else if (expected_it != expected.end())
+      ADD_FAILURE() << "missing: " << test::describe(*expected_it);
   }
 }
 

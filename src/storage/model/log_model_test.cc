@@ -19,10 +19,10 @@ struct Seeds {
   uint64_t last = rounds_for_test(60);
 };
 
-Seeds seeds_to_tell() {
-  const char* const wanted = std::getenv("MOLDAU_LOG_MODEL");
-  if (wanted == nullptr) return {};
-  const std::string_view text(wanted);
+Seeds seeds_to_run() {
+  const char* const setting = std::getenv("MOLDAU_LOG_MODEL");
+  if (setting == nullptr) return {};
+  const std::string_view text(setting);
   Seeds seeds;
   const auto first = std::from_chars(text.begin(), text.end(), seeds.first);
   seeds.last = seeds.first;
@@ -33,12 +33,12 @@ Seeds seeds_to_tell() {
 TEST(LogModel, log_matches_reference_model) {
   const LogLevel level = log_level();
   set_log_level(LogLevel::off);
-  const auto [first, last] = seeds_to_tell();
+  const auto [first, last] = seeds_to_run();
   int steps = 0;
   for (uint64_t seed = first; seed <= last && !testing::Test::HasFailure(); ++seed) {
-    LogStory story(seed);
-    story.live(400);
-    steps += story.steps();
+    LogScenario scenario(seed);
+    scenario.run(400);
+    steps += scenario.steps();
   }
   RecordProperty("steps", steps);
   fmt::print("{} steps in {} scenarios\n", steps, last - first + 1);

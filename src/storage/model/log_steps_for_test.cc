@@ -15,10 +15,10 @@ static constexpr int64_t keys = 12;
 static constexpr int64_t first_idempotent_id = 100;
 static constexpr int64_t first_transactional_id = 200;
 
-task<void> LogStory::step() {
+task<void> LogScenario::step() {
   enum Kind : uint8_t {
     appends,
-    repeats,
+    retries,
     ends,
     high_watermark,
     rolls,
@@ -46,8 +46,8 @@ task<void> LogStory::step() {
   switch (static_cast<Kind>(kind)) {
     case appends:
       co_return co_await append();
-    case repeats:
-      co_return co_await repeat();
+    case retries:
+      co_return co_await retry();
     case ends:
       co_return co_await end_transaction();
     case high_watermark:
@@ -67,11 +67,11 @@ task<void> LogStory::step() {
     case cleans:
       co_return co_await clean();
     case moves:
-      co_return co_await (copy_ ? copy() : begin_move());
+      co_return co_await (future_log_ ? copy() : begin_move());
     case promotes:
       co_return co_await promote();
     case time:
-      co_return pass_time();
+      co_return advance_clock();
     case checkpoints:
       co_return write_checkpoint();
     case reads:
@@ -79,7 +79,7 @@ task<void> LogStory::step() {
   }
 }
 
-task<void> LogStory::append() {
+task<void> LogScenario::append() {
   protocol::BatchOptions options;
   options.codec = static_cast<protocol::Codec>(pick(3) == 0 ? pick(5) : 0);
   const int64_t kind = pick(4);
@@ -87,12 +87,12 @@ task<void> LogStory::append() {
     options.is_transactional = kind == 3;
     options.producer_id = ProducerId((kind == 3 ? first_transactional_id : first_idempotent_id) + pick(3));
     while (retired_.contains(options.producer_id)) options.producer_id = ProducerId(options.producer_id.value() + 3);
-    const auto known = naive_.producers();
-    const auto producer = known.find(options.producer_id);
-    options.producer_epoch = producer == known.end() ? ProducerEpoch(0) : producer->second.epoch;
-    options.base_sequence = producer == known.end() ? 0 : producer->second.last_sequence + 1;
-    const bool is_open = producer != known.end() && producer->second.open_from != no_offset;
-    if (!is_open && producer != known.end() && pick(12) == 0) {
+    const auto producers = naive_.producers();
+    const auto producer = producers.find(options.producer_id);
+    options.producer_epoch = producer == producers.end() ? ProducerEpoch(0) : producer->second.epoch;
+    options.base_sequence = producer == producers.end() ? 0 : producer->second.last_sequence + 1;
+    const bool is_open = producer != producers.end() && producer->second.transaction_first_offset != no_offset;
+    if (!is_open && producer != producers.end() && pick(12) == 0) {
       ++options.producer_epoch;
       options.base_sequence = 0;
     }
@@ -108,10 +108,10 @@ task<void> LogStory::append() {
   co_await write(builder.finish());
 }
 
-task<void> LogStory::end_transaction() {
+task<void> LogScenario::end_transaction() {
   std::vector<std::pair<ProducerId, ProducerEpoch>> open;
   for (const auto& [id, producer] : naive_.producers())
-    if (producer.open_from != no_offset) open.emplace_back(id, producer.epoch);
+    if (producer.transaction_first_offset != no_offset) open.emplace_back(id, producer.epoch);
   if (open.empty()) co_return;
   auto [id, epoch] = open[static_cast<size_t>(pick(std::ssize(open)))];
   const int version = 1 + static_cast<int>(pick(2));
@@ -122,42 +122,42 @@ task<void> LogStory::end_transaction() {
   co_await write(builder.finish(), AppendOrigin::coordinator, version);
 }
 
-task<void> LogStory::write(Bytes batch, AppendOrigin origin, int transaction_version) {
+task<void> LogScenario::write(Bytes batch, AppendOrigin origin, int transaction_version) {
   if (pick(20) == 0) ++leader_epoch_;
-  under_way_.batch = std::move(batch);
-  LeaderAppend wanted{.records = under_way_.batch,
-                      .leader_epoch = LeaderEpoch(leader_epoch_),
-                      .origin = origin,
-                      .transaction_version = transaction_version};
-  note(fmt::format("append {} bytes at {}", under_way_.batch.size(), naive_.end));
-  const bool breaks = node_.disk_faults.write_error > 0;
-  const bool is_full = !breaks && fills_disk_ && pick(5) == 0;
+  in_progress_.batch = std::move(batch);
+  LeaderAppend request{.records = in_progress_.batch,
+                       .leader_epoch = LeaderEpoch(leader_epoch_),
+                       .origin = origin,
+                       .transaction_version = transaction_version};
+  trace(fmt::format("append {} bytes at {}", in_progress_.batch.size(), naive_.end));
+  const bool injects_write_error = node_.disk_faults.write_error > 0;
+  const bool is_full = !injects_write_error && fills_disk_ && pick(5) == 0;
   if (is_full) node_.disk.capacity_bytes = node_.disk.used_bytes() + static_cast<uint64_t>(pick(300));
-  const bool lacks_descriptors = !breaks && !is_full && fills_disk_ && pick(5) == 0;
+  const bool lacks_descriptors = !injects_write_error && !is_full && fills_disk_ && pick(5) == 0;
   if (lacks_descriptors) node_.disk_faults.no_descriptor = 0.9;
-  const auto appended = co_await log_->append_as_leader(wanted);
+  const auto appended = co_await log_->append_as_leader(request);
   node_.disk.capacity_bytes = UINT64_MAX;
   node_.disk_faults.no_descriptor = 0;
   if (is_full && !appended) {
-    note("  disk full: " + appended.error().message);
+    trace("  disk full: " + appended.error().message);
     EXPECT_EQ(appended.error().io_error_number, ENOSPC);
     EXPECT_FALSE(log_->is_offline());
     // If the write fit but the following flush ran out of space, the batch is in the log although the append failed.
     if (log_->log_end_offset() == naive_.end || config_.flush_messages == INT64_MAX) co_return;
   } else if (lacks_descriptors && !appended) {
-    note("  out of file descriptors: " + appended.error().message);
+    trace("  out of file descriptors: " + appended.error().message);
     EXPECT_EQ(appended.error().io_error_number, EMFILE);
     EXPECT_FALSE(log_->is_offline());
     if (log_->log_end_offset() == naive_.end || config_.flush_messages == INT64_MAX) co_return;
   } else {
-    if (!appended && breaks) co_return;  // the batch may be partially or fully written
+    if (!appended && injects_write_error) co_return;  // the batch may be partially or fully written
     EXPECT_TRUE(appended) << appended.error().message;
     if (!appended) co_return;
     EXPECT_FALSE(appended->is_duplicate);
     EXPECT_EQ(appended->first_offset, naive_.end);
   }
-  NaiveBatch written = decode_batches(under_way_.batch).front();
-  note("  " + test::describe(written));
+  NaiveBatch written = decode_batches(in_progress_.batch).front();
+  trace("  " + test::describe(written));
   if (appended) EXPECT_EQ(appended->last_offset, written.last_offset);
   naive_.append(std::move(written));
   if (pick(4) != 0) move_high_watermark();
@@ -165,45 +165,46 @@ task<void> LogStory::write(Bytes batch, AppendOrigin origin, int transaction_ver
 
 // Retries a batch whose response was lost. One of the last five must be detected as a duplicate and return its original
 // offsets.
-task<void> LogStory::repeat() {
+task<void> LogScenario::retry() {
   const auto producers = naive_.producers();
-  std::vector<const NaiveProducer*> possible;
+  std::vector<const NaiveProducer*> candidates;
   for (const auto& [id, producer] : producers) {
     const ProducerEntry* entry = log_->producers().find(id);
     if (!producer.recent.empty() && entry != nullptr && entry->epoch == producer.epoch && entry->has_batches())
-      possible.push_back(&producer);
+      candidates.push_back(&producer);
   }
-  if (possible.empty()) co_return;
-  const NaiveProducer& producer = *possible[static_cast<size_t>(pick(std::ssize(possible)))];
-  const auto which = static_cast<size_t>(pick(std::ssize(producer.recent)));
-  const NaiveBatch& before = *producer.recent[which];
+  if (candidates.empty()) co_return;
+  const NaiveProducer& producer = *candidates[static_cast<size_t>(pick(std::ssize(candidates)))];
+  const auto index = static_cast<size_t>(pick(std::ssize(producer.recent)));
+  const NaiveBatch& original = *producer.recent[index];
   // A producer whose state was dropped has restarted its sequence, so a sequence number may match two batches.
-  const auto is_newer = [&before](const NaiveBatch* later) { return later->base_sequence > before.base_sequence; };
-  if (!std::all_of(producer.recent.begin() + static_cast<ptrdiff_t>(which) + 1, producer.recent.end(), is_newer))
+  const auto is_newer = [&original](const NaiveBatch* later) { return later->base_sequence > original.base_sequence; };
+  if (!std::all_of(producer.recent.begin() + static_cast<ptrdiff_t>(index) + 1, producer.recent.end(), is_newer))
     co_return;
-  protocol::BatchBuilder builder({.producer_id = before.producer_id,
-                                  .producer_epoch = before.producer_epoch,
-                                  .base_sequence = before.base_sequence,
-                                  .is_transactional = before.is_transactional});
-  for (Offset at = before.base_offset; at <= before.last_offset; at = at + 1)
+  protocol::BatchBuilder builder({.producer_id = original.producer_id,
+                                  .producer_epoch = original.producer_epoch,
+                                  .base_sequence = original.base_sequence,
+                                  .is_transactional = original.is_transactional});
+  for (Offset at = original.base_offset; at <= original.last_offset; at = at + 1)
     builder.append(now_ms(), as_bytes("key-0"), as_bytes("again"));
   Bytes batch = builder.finish();
-  note("retry of " + test::describe(before));
+  trace("retry of " + test::describe(original));
   const auto appended = co_await log_->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(leader_epoch_)});
-  const bool is_in_log = !config_.is_compacted && before.base_offset >= naive_.start;
-  const bool must_be_known = which + 1 == producer.recent.size() || before.base_offset >= five_known_from_ || is_in_log;
-  if (must_be_known || appended) {
+  const bool is_in_log = !config_.is_compacted && original.base_offset >= naive_.start;
+  const bool must_be_duplicate =
+      index + 1 == producer.recent.size() || original.base_offset >= batches_cached_from_ || is_in_log;
+  if (must_be_duplicate || appended) {
     EXPECT_TRUE(appended) << appended.error().message;
     if (!appended) co_return;
     EXPECT_TRUE(appended->is_duplicate);
-    EXPECT_EQ(appended->first_offset, before.base_offset);
-    EXPECT_EQ(appended->last_offset, before.last_offset);
+    EXPECT_EQ(appended->first_offset, original.base_offset);
+    EXPECT_EQ(appended->last_offset, original.last_offset);
   } else {
     EXPECT_EQ(appended.error().code, protocol::ErrorCode::out_of_order_sequence_number) << appended.error().message;
   }
 }
 
-void LogStory::move_high_watermark() {
+void LogScenario::move_high_watermark() {
   Offset to = naive_.end;
   if (pick(4) == 0)  // advance to a random batch boundary
     for (const NaiveBatch& batch : naive_.batches)
@@ -213,19 +214,19 @@ void LogStory::move_high_watermark() {
       }
   to = std::max(to, naive_.high_watermark);
   naive_.high_watermark = to;
-  note(fmt::format("high watermark {}", to));
+  trace(fmt::format("high watermark {}", to));
   EXPECT_EQ(log_->update_high_watermark(to), to);
 }
 
-task<void> LogStory::flush() {
-  note(fmt::format("flush at {}", naive_.end));
+task<void> LogScenario::flush() {
+  trace(fmt::format("flush at {}", naive_.end));
   EXPECT_TRUE(co_await log_->flush());
   EXPECT_EQ(log_->durable_end_offset(), naive_.end);
 }
 
 // Mirrors group_commit.cc: records become durable, but indexes and snapshots are not flushed.
-task<void> LogStory::commit() {
-  note(fmt::format("commit at {}", naive_.end));
+task<void> LogScenario::commit() {
+  trace(fmt::format("commit at {}", naive_.end));
   const auto commit = co_await log_->begin_commit();
   EXPECT_TRUE(commit);
   if (!commit) co_return;
@@ -237,16 +238,16 @@ task<void> LogStory::commit() {
 
 // Fails a write, flush or commit as the last action of a run, which takes the log directory offline. A flush may be a
 // no-op.
-task<void> LogStory::fail() {
-  const int64_t what = pick(3);
-  note(what == 0 ? "a write fails" : "a flush fails");
-  if (what == 0) {
+task<void> LogScenario::fail() {
+  const int64_t fault_kind = pick(3);
+  trace(fault_kind == 0 ? "a write fails" : "a flush fails");
+  if (fault_kind == 0) {
     node_.disk_faults.write_error = 1;
     co_await append();
     co_return;
   }
   node_.disk_faults.fail_next_syncs = 1;
-  if (what == 1) {
+  if (fault_kind == 1) {
     (void)co_await log_->flush();
   } else if (const auto commit = co_await log_->begin_commit()) {
     for (const runtime::FilePtr& file : commit->files)
@@ -256,16 +257,16 @@ task<void> LogStory::fail() {
   node_.disk_faults.fail_next_syncs = 0;
 }
 
-void LogStory::pass_time() {
+void LogScenario::advance_clock() {
   const int64_t by_ms = pick(4) == 0 ? pick(30'000) : pick(2'000);
-  note(fmt::format("advance clock by {} ms", by_ms));
+  trace(fmt::format("advance clock by {} ms", by_ms));
   node_.clock_offset_ms += by_ms;
 }
 
-void LogStory::write_checkpoint() {
-  checkpoints_[static_cast<size_t>(home_)] = {log_->recovery_point(), log_->log_start_offset()};
-  note(fmt::format("checkpoint: recovery point {}, log start offset {}", log_->recovery_point(),
-                   log_->log_start_offset()));
+void LogScenario::write_checkpoint() {
+  checkpoints_[static_cast<size_t>(current_dir_)] = {log_->recovery_point(), log_->log_start_offset()};
+  trace(fmt::format("checkpoint: recovery point {}, log start offset {}", log_->recovery_point(),
+                    log_->log_start_offset()));
 }
 
 }  // namespace moldau::storage::test

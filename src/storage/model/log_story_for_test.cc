@@ -10,14 +10,15 @@
 namespace moldau::storage::test {
 
 static constexpr int64_t limit_us = 3'600'000'000;
-static constexpr size_t notes_kept = 60;
+static constexpr size_t max_trace_lines = 60;
 
-LogStory::LogStory(uint64_t seed) : seed_(seed), random_(seed ^ 0x10661), world_(seed), node_(world_.add_node("node")) {
+LogScenario::LogScenario(uint64_t seed)
+    : seed_(seed), random_(seed ^ 0x10661), world_(seed), node_(world_.add_node("node")) {
   const auto one_of = [this](std::initializer_list<int64_t> values) {
     return values.begin()[pick(std::ssize(values))];
   };
   config_.is_compacted = pick(5) < 3;
-  config_.is_deleted = !config_.is_compacted || pick(3) == 0;
+  config_.has_delete_policy = !config_.is_compacted || pick(3) == 0;
   config_.segment_bytes = static_cast<uint32_t>(600 + pick(2000));
   config_.index_interval_bytes = static_cast<uint32_t>(1 + pick(400));
   config_.segment_index_bytes = static_cast<uint32_t>(one_of({96, 1024}));
@@ -34,20 +35,20 @@ LogStory::LogStory(uint64_t seed) : seed_(seed), random_(seed ^ 0x10661), world_
   fills_disk_ = pick(4) == 0;
 }
 
-void LogStory::note(std::string what) {
-  if (notes_.size() == notes_kept) notes_.erase(notes_.begin());
-  notes_.push_back(fmt::format("step {} (run {}): {}", steps_, life_, what));
+void LogScenario::trace(std::string message) {
+  if (trace_.size() == max_trace_lines) trace_.erase(trace_.begin());
+  trace_.push_back(fmt::format("step {} (run {}): {}", steps_, run_number_, message));
 }
 
-std::string LogStory::describe() const {
+std::string LogScenario::describe() const {
   std::string text = fmt::format(
       "seed {}, step {}; to reproduce: MOLDAU_LOG_MODEL={} build/release/src/storage_test --gtest_filter='LogModel*'\n",
       seed_, steps_, seed_);
-  for (const std::string& note : notes_) text += note + "\n";
+  for (const std::string& trace : trace_) text += trace + "\n";
   return text;
 }
 
-LogOptions LogStory::options_of(int directory, const std::string& name) {
+LogOptions LogScenario::options_of(int directory, const std::string& name) {
   LogOptions options;
   options.environment = environment_;
   options.open_files = open_files_;
@@ -59,15 +60,15 @@ LogOptions LogStory::options_of(int directory, const std::string& name) {
   options.producers = {.producer_id_expiration_ms = INT64_MAX, .verify_transactions = false};
   options.recovery_point = checkpoints_[directory].recovery_point;
   options.log_start_offset = checkpoints_[directory].log_start;
-  options.had_clean_shutdown = last_end_ == End::stop && life_ > 1;
-  options.had_failed_flush = last_end_ == End::kill && has_failed_[static_cast<size_t>(directory)];
-  options.was_only_killed = last_end_ == End::kill && pick(3) != 0;
+  options.had_clean_shutdown = last_shutdown_ == Shutdown::clean && run_number_ > 1;
+  options.had_failed_flush = last_shutdown_ == Shutdown::kill && has_failed_[static_cast<size_t>(directory)];
+  options.crashed_without_reboot = last_shutdown_ == Shutdown::kill && pick(3) != 0;
   options.replay_limit_bytes = replay_limit_bytes_;
   return options;
 }
 
 // The coroutine frames of a killed process are never destroyed, and neither are the objects they own.
-task<void> LogStory::be_a_process(Environment& environment, int steps) {
+task<void> LogScenario::run_process(Environment& environment, int steps) {
   OpenFiles open_files(environment.files(), 64);
   environment_ = &environment;
   open_files_ = &open_files;
@@ -77,46 +78,46 @@ task<void> LogStory::be_a_process(Environment& environment, int steps) {
   for (int i = 0; i < steps && !testing::Test::HasFailure(); ++i) {
     is_in_last_step_ = i + 1 == steps;
     // Run each I/O operation in its own turn, so that the process can die after any of them.
-    if (is_in_last_step_ && is_cut_in_step_) {
-      node_.disk_faults.later = 1;
+    if (is_in_last_step_ && crashes_mid_step_) {
+      node_.disk_faults.deferred = 1;
       co_await runtime::yield();
     }
     ++steps_;
     co_await step();
-    under_way_ = {};
+    in_progress_ = {};
     if (!testing::Test::HasFailure()) co_await check();
   }
-  if (is_to_fail_ && !testing::Test::HasFailure()) co_await fail();
+  if (injects_failure_ && !testing::Test::HasFailure()) co_await fail();
   is_idle_ = true;
-  if (coming_end_ != End::stop || testing::Test::HasFailure()) co_await runtime::sleep_ms(limit_us);
-  for (const auto& log : {log_, copy_}) {
+  if (next_shutdown_ != Shutdown::clean || testing::Test::HasFailure()) co_await runtime::sleep_ms(limit_us);
+  for (const auto& log : {log_, future_log_}) {
     if (log == nullptr) continue;
     EXPECT_TRUE(co_await log->flush());
     EXPECT_TRUE(co_await log->close());
   }
   write_checkpoint();
-  log_ = copy_ = nullptr;
+  log_ = future_log_ = nullptr;
 }
 
-void LogStory::end_process() {
-  if (is_cut_in_step_ && !is_idle_)
+void LogScenario::end_process() {
+  if (crashes_mid_step_ && !is_idle_)
     for (int64_t events = pick(pick(2) == 0 ? 20 : 200); events > 0 && !is_idle_; --events) world_.step();
   if (log_ == nullptr) return;
   has_failed_ = {};
-  for (const auto& log : {log_, copy_})
+  for (const auto& log : {log_, future_log_})
     if (log != nullptr && log->is_offline()) has_failed_[log->log_dir() == "/a" ? 0 : 1] = true;
   // Capture the durability guarantee at the time of the crash.
   durable_ = std::max(durable_, log_->durable_end_offset());
-  note(coming_end_ == End::kill ? "kill" : fmt::format("power loss, durable {}", durable_));
-  if (coming_end_ == End::kill)
+  trace(next_shutdown_ == Shutdown::kill ? "kill" : fmt::format("power loss, durable {}", durable_));
+  if (next_shutdown_ == Shutdown::kill)
     world_.kill(node_);
   else
     world_.crash(node_);
   node_.disk.capacity_bytes = UINT64_MAX;
   // Leak the logs: no code of the dead process may run, not even a destructor.
-  static auto* const ended = new std::vector<std::shared_ptr<Log>>;
-  for (auto* log : {&log_, &copy_})
-    if (*log != nullptr) ended->push_back(std::move(*log));
+  static auto* const leaked = new std::vector<std::shared_ptr<Log>>;
+  for (auto* log : {&log_, &future_log_})
+    if (*log != nullptr) leaked->push_back(std::move(*log));
   if (pick(4) == 0)
     for (const std::string& file : node_.disk.files()) {
       if (!file.ends_with(".snapshot")) continue;
@@ -125,25 +126,25 @@ void LogStory::end_process() {
     }
 }
 
-void LogStory::live(int steps) {
+void LogScenario::run(int steps) {
   while (steps_ < steps && !testing::Test::HasFailure()) {
-    ++life_;
-    coming_end_ = std::array{End::stop, End::kill, End::power_cut}[static_cast<size_t>(pick(3))];
-    is_cut_in_step_ = coming_end_ != End::stop && pick(3) != 0;
-    is_to_fail_ = coming_end_ != End::stop && pick(4) == 0;
+    ++run_number_;
+    next_shutdown_ = std::array{Shutdown::clean, Shutdown::kill, Shutdown::power_loss}[static_cast<size_t>(pick(3))];
+    crashes_mid_step_ = next_shutdown_ != Shutdown::clean && pick(3) != 0;
+    injects_failure_ = next_shutdown_ != Shutdown::clean && pick(4) == 0;
     is_idle_ = is_in_last_step_ = false;
     node_.disk_faults = {
-        .later = pick(3) == 0 ? 0.3 : 0, .latency_us_max = 50, .slow = 0, .written_back = pick(4) == 0 ? 0.3 : 0};
-    const int steps_of_life = 1 + static_cast<int>(pick(pick(2) == 0 ? 10 : 80));
+        .deferred = pick(3) == 0 ? 0.3 : 0, .max_latency_us = 50, .slow = 0, .early_writeback = pick(4) == 0 ? 0.3 : 0};
+    const int steps_in_run = 1 + static_cast<int>(pick(pick(2) == 0 ? 10 : 80));
     world_.boot(node_,
-                [this, steps_of_life](Environment& environment) { return be_a_process(environment, steps_of_life); });
-    const auto is_over = [this] {
+                [this, steps_in_run](Environment& environment) { return run_process(environment, steps_in_run); });
+    const auto is_done = [this] {
       if (!node_.is_running() || testing::Test::HasFailure()) return true;
-      return coming_end_ != End::stop && (is_idle_ || (is_in_last_step_ && is_cut_in_step_));
+      return next_shutdown_ != Shutdown::clean && (is_idle_ || (is_in_last_step_ && crashes_mid_step_));
     };
-    EXPECT_TRUE(world_.run_until(is_over, limit_us));
+    EXPECT_TRUE(world_.run_until(is_done, limit_us));
     if (node_.is_running()) end_process();
-    last_end_ = coming_end_;
+    last_shutdown_ = next_shutdown_;
   }
   if (testing::Test::HasFailure()) ADD_FAILURE() << describe();
 }

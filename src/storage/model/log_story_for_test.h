@@ -30,57 +30,57 @@ using runtime::Environment;
 using runtime::task;
 
 // Whether a compacted batch is as expected. Its delete horizon may be later by up to the duration of the round.
-[[nodiscard]] bool is_as_cleaned(const NaiveBatch& found, const NaiveBatch& expected);
+[[nodiscard]] bool matches_cleaned(const NaiveBatch& found, const NaiveBatch& expected);
 
-class LogStory {
+class LogScenario {
  public:
-  explicit LogStory(uint64_t seed);
-  LogStory(const LogStory&) = delete;
+  explicit LogScenario(uint64_t seed);
+  LogScenario(const LogScenario&) = delete;
 
   // Runs for `steps` steps, or until the first gtest failure.
-  void live(int steps);
+  void run(int steps);
 
   [[nodiscard]] int steps() const { return steps_; }
   // Returns the most recent steps, oldest first, and the command that reproduces them.
   [[nodiscard]] std::string describe() const;
 
  private:
-  enum class End : uint8_t { stop, kill, power_cut };
+  enum class Shutdown : uint8_t { clean, kill, power_loss };
   // The log's entries in the log directory's checkpoint files.
   struct Checkpoint {
     Offset recovery_point{0};
     Offset log_start{0};
   };
   // Effects that the current step may already have had if the process dies during it.
-  struct UnderWay {
-    Bytes batch;                     // being appended; the log assigns its offset and timestamp
-    std::optional<Offset> cut_to;    // truncation target
-    std::optional<Offset> start_to;  // new log start offset
-    CleanedBatches cleaned;          // some batches may already be compacted
+  struct InProgress {
+    Bytes batch;                          // being appended; the log assigns its offset and timestamp
+    std::optional<Offset> truncate_to;    // truncation target
+    std::optional<Offset> new_log_start;  // new log start offset
+    CleanedBatches cleaned;               // some batches may already be compacted
   };
 
   // --- runs ---
-  task<void> be_a_process(Environment& environment, int steps);
+  task<void> run_process(Environment& environment, int steps);
   void end_process();
-  void note(std::string what);
-  task<void> note_shape(std::string what);
-  int64_t pick(int64_t below) { return static_cast<int64_t>(random_.below(static_cast<uint64_t>(below))); }
+  void trace(std::string message);
+  task<void> trace_layout(std::string message);
+  int64_t pick(int64_t bound) { return static_cast<int64_t>(random_.below(static_cast<uint64_t>(bound))); }
   [[nodiscard]] LogOptions options_of(int directory, const std::string& name);
   [[nodiscard]] int64_t now_ms() const { return environment_->wall_clock_ms(); }
 
   // --- opening ---
   task<void> open();
-  task<void> open_copy();
+  task<void> open_future_log();
   task<void> discard(std::shared_ptr<Log> log);
   task<void> reconcile();
   task<void> sync_all();
-  void forget_producers();
+  void reconcile_producers();
   void expect_found(const std::vector<NaiveBatch>& found, bool is_opening);
 
   // --- steps ---
   task<void> step();
   task<void> append();
-  task<void> repeat();
+  task<void> retry();
   task<void> end_transaction();
   task<void> write(Bytes batch, AppendOrigin origin = AppendOrigin::client, int transaction_version = -1);
   void move_high_watermark();
@@ -95,13 +95,13 @@ class LogStory {
   task<void> begin_move();
   task<void> copy();
   task<void> promote();
-  void pass_time();
+  void advance_clock();
   void write_checkpoint();
   // Advances the clock until no deadline is close enough for the step's own duration to affect the outcome.
-  void keep_away_from(const std::vector<int64_t>& instants_ms);
+  void skip_deadlines(const std::vector<int64_t>& deadlines_ms);
 
   // --- checks ---
-  task<std::vector<NaiveBatch>> everything();
+  task<std::vector<NaiveBatch>> read_all_batches();
   task<std::vector<NaiveBatch>> consume(ReadIsolation isolation);
   task<void> check();
   task<void> check_all();
@@ -109,7 +109,7 @@ class LogStory {
   task<void> check_time();
   void check_offsets();
   void check_producers();
-  [[nodiscard]] bool is_known_as(const NaiveProducer& producer, const ProducerEntry* entry) const;
+  [[nodiscard]] bool matches_producer(const NaiveProducer& producer, const ProducerEntry* entry) const;
 
   const uint64_t seed_;
   runtime::simulated::Random random_;
@@ -124,12 +124,12 @@ class LogStory {
   std::vector<NaiveBatch> removed_;  // deleted by retention; a power loss may restore them if the checkpoint allows
   std::array<Checkpoint, 2> checkpoints_;
   std::array<bool, 2> has_failed_{};  // log directories that failed in the previous run
-  int home_ = 0;                      // index of the current log directory
+  int current_dir_ = 0;               // index of the current log directory
   Offset durable_{0};                 // records below this offset must survive a power loss
   Offset clean_to_{0};                // the cleaner's checkpoint
-  Offset never_cut_below_{0};         // compaction relied on transaction outcomes below this offset
+  Offset min_truncation_offset_{0};   // compaction relied on transaction outcomes below this offset
   std::set<ProducerId> retired_;      // producers that no longer write
-  Offset five_known_from_{0};         // from this offset, each producer's last five batches are cached
+  Offset batches_cached_from_{0};     // from this offset, each producer's last five batches are cached
   Offset epochs_known_from_{0};
   int32_t leader_epoch_ = 0;
   int64_t values_ = 0;
@@ -139,18 +139,18 @@ class LogStory {
   Environment* environment_ = nullptr;
   OpenFiles* open_files_ = nullptr;
   std::shared_ptr<Log> log_;
-  std::shared_ptr<Log> copy_;
-  UnderWay under_way_;
-  End last_end_ = End::stop;
-  End coming_end_ = End::stop;
-  bool is_cut_in_step_ = false;
-  bool is_to_fail_ = false;  // inject an I/O error after the last step
+  std::shared_ptr<Log> future_log_;
+  InProgress in_progress_;
+  Shutdown last_shutdown_ = Shutdown::clean;
+  Shutdown next_shutdown_ = Shutdown::clean;
+  bool crashes_mid_step_ = false;
+  bool injects_failure_ = false;  // inject an I/O error after the last step
   bool is_idle_ = false;
   bool is_in_last_step_ = false;
 
   int steps_ = 0;
-  int life_ = 0;
-  std::vector<std::string> notes_;
+  int run_number_ = 0;
+  std::vector<std::string> trace_;
 };
 
 }  // namespace moldau::storage::test

@@ -7,7 +7,7 @@ namespace moldau::storage::test {
 
 namespace {
 
-std::map<std::string, Offset> newest_of_keys(const NaiveLog& log, const NaiveRound& round) {
+std::map<std::string, Offset> latest_offsets_by_key(const NaiveLog& log, const NaiveRound& round) {
   std::map<std::string, Offset> newest;
   for (const NaiveBatch& batch : log.batches) {
     if (batch.is_control || log.is_aborted(batch)) continue;
@@ -22,41 +22,41 @@ std::map<std::string, Offset> newest_of_keys(const NaiveLog& log, const NaiveRou
 
 CleanedBatches clean_naively(const NaiveLog& log, const NaiveRound& round) {
   CleanedBatches cleaned;
-  const std::map<std::string, Offset> newest = newest_of_keys(log, round);
+  const std::map<std::string, Offset> newest = latest_offsets_by_key(log, round);
   const std::map<ProducerId, NaiveProducer> producers = log.producers();
-  const auto is_last_of_producer = [&](const NaiveBatch& batch) {
+  const auto is_last_producer_batch = [&](const NaiveBatch& batch) {
     if (!round.known_producers.contains(batch.producer_id)) return false;
     const NaiveProducer& producer = producers.at(batch.producer_id);
     if (producer.last_data_offset != no_offset) return batch.last_offset == producer.last_data_offset;
     return batch.is_control && batch.producer_epoch == producer.epoch;
   };
-  std::set<ProducerId> met;  // producers whose current transaction has a batch in this round
+  std::set<ProducerId> ongoing;  // producers whose current transaction has a batch in this round
   for (const NaiveBatch& batch : log.batches) {
     if (batch.base_offset >= round.written_end) break;
-    const bool has_passed = batch.delete_horizon_ms && *batch.delete_horizon_ms <= round.now_ms;
+    const bool is_past_horizon = batch.delete_horizon_ms && *batch.delete_horizon_ms <= round.now_ms;
     NaiveBatch after = batch;
     bool sets_horizon = false;
     if (batch.is_control) {
-      const bool is_unneeded = met.erase(batch.producer_id) == 0 || batch.records.empty();
-      if (is_unneeded && has_passed) after.records.clear();
+      const bool is_unneeded = ongoing.erase(batch.producer_id) == 0 || batch.records.empty();
+      if (is_unneeded && is_past_horizon) after.records.clear();
       sets_horizon = is_unneeded;
     } else {
-      if (batch.is_transactional) met.insert(batch.producer_id);
+      if (batch.is_transactional) ongoing.insert(batch.producer_id);
       const bool is_aborted = log.is_aborted(batch);
       std::erase_if(after.records, [&](const NaiveRecord& record) {
         if (is_aborted) return true;
         if (record.offset >= round.map_end) return false;
         if (!record.key) return true;
-        const auto known = newest.find(*record.key);
-        if (known != newest.end() && record.offset < known->second) return true;
-        return !record.value && has_passed;
+        const auto latest = newest.find(*record.key);
+        if (latest != newest.end() && record.offset < latest->second) return true;
+        return !record.value && is_past_horizon;
       });
       sets_horizon = std::ranges::any_of(after.records, [](const NaiveRecord& record) { return !record.value; });
     }
     if (after.records.empty()) {
       after.delete_horizon_ms.reset();
-      const bool stays = is_last_of_producer(batch) || batch.next_offset() == round.upper_bound;
-      cleaned[batch.base_offset] = stays ? std::optional(after) : std::nullopt;
+      const bool is_retained = is_last_producer_batch(batch) || batch.next_offset() == round.upper_bound;
+      cleaned[batch.base_offset] = is_retained ? std::optional(after) : std::nullopt;
       continue;
     }
     if (sets_horizon && !after.delete_horizon_ms) after.delete_horizon_ms = round.now_ms + round.delete_retention_ms;

@@ -14,7 +14,7 @@ std::optional<std::string> text_of(const std::optional<ByteView>& bytes) {
 }
 
 NaiveBatch decode_batch(ByteView bytes) {
-  EXPECT_TRUE(protocol::is_batch_crc_right(bytes));
+  EXPECT_TRUE(protocol::is_batch_crc_valid(bytes));
   protocol::RecordIterator records(bytes);
   const protocol::RecordBatchHeader& header = records.header();
   NaiveBatch batch{header.base_offset,      header.last_offset(),       header.leader_epoch,
@@ -23,7 +23,7 @@ NaiveBatch decode_batch(ByteView bytes) {
                    header.max_timestamp_ms, header.delete_horizon_ms(), {}};
   while (true) {
     const auto record = records.next();
-    EXPECT_TRUE(record) << record.error().what;
+    EXPECT_TRUE(record) << record.error().message;
     if (!record || *record == nullptr) return batch;
     batch.records.push_back(
         {(*record)->offset, (*record)->timestamp_ms, text_of((*record)->key), text_of((*record)->value)});
@@ -37,7 +37,7 @@ std::vector<NaiveBatch> decode_batches(ByteView bytes) {
   protocol::BatchCursor cursor(bytes);
   while (true) {
     const auto next = cursor.next();
-    EXPECT_TRUE(next) << next.error().what;
+    EXPECT_TRUE(next) << next.error().message;
     if (!next || !*next) return batches;
     batches.push_back(decode_batch((*next)->bytes));
     if (batches.size() > 1) EXPECT_GT(batches.back().base_offset, batches[batches.size() - 2].last_offset);
@@ -69,11 +69,11 @@ void NaiveLog::append(NaiveBatch batch) {
 }
 
 void NaiveLog::truncate_to(Offset offset) {
-  const auto is_cut = [offset](const NaiveBatch& batch) { return batch.last_offset >= offset; };
-  std::erase_if(batches, is_cut);
+  const auto is_truncated = [offset](const NaiveBatch& batch) { return batch.last_offset >= offset; };
+  std::erase_if(batches, is_truncated);
   for (const NaiveBatch& batch : history)
-    if (is_cut(batch)) forgotten.erase(batch.base_offset);
-  std::erase_if(history, is_cut);
+    if (is_truncated(batch)) forgotten.erase(batch.base_offset);
+  std::erase_if(history, is_truncated);
   for (auto& [id, below] : ended_below) below = std::min(below, offset);
   end = std::min(end, offset);
   start = std::min(start, offset);
@@ -86,7 +86,7 @@ void NaiveLog::remove_below(Offset base) {
   high_watermark = std::max(high_watermark, start);
 }
 
-void NaiveLog::take_back(std::vector<NaiveBatch> found) {
+void NaiveLog::adopt_recovered(std::vector<NaiveBatch> found) {
   for (const NaiveBatch& batch : found) {
     const auto at = std::ranges::lower_bound(history, batch.base_offset, {}, &NaiveBatch::base_offset);
     if (at == history.end() || at->base_offset != batch.base_offset) history.insert(at, batch);
@@ -94,18 +94,18 @@ void NaiveLog::take_back(std::vector<NaiveBatch> found) {
   batches = std::move(found);
 }
 
-bool NaiveLog::is_gone(const NaiveBatch& batch) const {
+bool NaiveLog::is_removed(const NaiveBatch& batch) const {
   return !std::ranges::binary_search(batches, batch.base_offset, {}, &NaiveBatch::base_offset);
 }
 
-void NaiveLog::forget_gone_batches_of(ProducerId id, Offset from) {
+void NaiveLog::forget_removed_batches(ProducerId id, Offset from) {
   for (const NaiveBatch& batch : history)
-    if (batch.producer_id == id && batch.base_offset >= from && is_gone(batch)) forgotten.insert(batch.base_offset);
+    if (batch.producer_id == id && batch.base_offset >= from && is_removed(batch)) forgotten.insert(batch.base_offset);
 }
 
-void NaiveLog::forget_gone_markers_of(ProducerId id) {
+void NaiveLog::forget_removed_markers(ProducerId id) {
   for (const NaiveBatch& batch : history)
-    if (batch.producer_id == id && batch.is_control && is_gone(batch)) forgotten.insert(batch.base_offset);
+    if (batch.producer_id == id && batch.is_control && is_removed(batch)) forgotten.insert(batch.base_offset);
 }
 
 void NaiveLog::remember_from(ProducerId id, Offset from) {
@@ -124,29 +124,30 @@ bool NaiveLog::opens_transaction(const NaiveBatch& batch) const {
 }
 
 std::map<ProducerId, NaiveProducer> NaiveLog::producers() const {
-  std::map<ProducerId, NaiveProducer> known;
+  std::map<ProducerId, NaiveProducer> states;
   for (const NaiveBatch& batch : history) {
     if (batch.producer_id == no_producer_id || forgotten.contains(batch.base_offset)) continue;
-    NaiveProducer& producer = known[batch.producer_id];
+    NaiveProducer& producer = states[batch.producer_id];
     if (batch.producer_epoch != producer.epoch)
-      producer = {.epoch = batch.producer_epoch, .open_from = producer.open_from};
+      producer = {.epoch = batch.producer_epoch, .transaction_first_offset = producer.transaction_first_offset};
     producer.last_offset = batch.last_offset;
     if (batch.is_control) {
-      producer.open_from = no_offset;
+      producer.transaction_first_offset = no_offset;
       continue;
     }
     producer.last_sequence = batch.last_sequence;
     producer.last_data_offset = batch.last_offset;
-    if (opens_transaction(batch) && producer.open_from == no_offset) producer.open_from = batch.base_offset;
+    if (opens_transaction(batch) && producer.transaction_first_offset == no_offset)
+      producer.transaction_first_offset = batch.base_offset;
     producer.recent.push_back(&batch);
     if (producer.recent.size() > 5) producer.recent.erase(producer.recent.begin());
   }
-  return known;
+  return states;
 }
 
 const NaiveBatch* NaiveLog::marker_of(const NaiveBatch& batch) const {
-  const auto behind = std::ranges::upper_bound(history, batch.base_offset, {}, &NaiveBatch::base_offset);
-  const auto found = std::find_if(behind, history.end(), [&batch](const NaiveBatch& later) {
+  const auto after = std::ranges::upper_bound(history, batch.base_offset, {}, &NaiveBatch::base_offset);
+  const auto found = std::find_if(after, history.end(), [&batch](const NaiveBatch& later) {
     return later.is_control && later.producer_id == batch.producer_id;
   });
   return found == history.end() ? nullptr : &*found;
@@ -187,22 +188,22 @@ Offset NaiveLog::limit(ReadIsolation isolation) const {
 }
 
 std::vector<NaiveBatch> NaiveLog::readable(Offset from, ReadIsolation isolation) const {
-  std::vector<NaiveBatch> given;
+  std::vector<NaiveBatch> visible;
   const Offset to = limit(isolation);
-  if (from >= to) return given;
+  if (from >= to) return visible;
   for (const NaiveBatch& batch : batches) {
     if (batch.last_offset < from || batch.base_offset >= to) continue;
     if (isolation == ReadIsolation::committed && (batch.is_control || is_aborted(batch))) continue;
-    given.push_back(batch);
+    visible.push_back(batch);
   }
-  return given;
+  return visible;
 }
 
-std::optional<FoundOffset> NaiveLog::first_of_time(int64_t timestamp_ms) const {
+std::optional<OffsetLookupResult> NaiveLog::offset_for_timestamp(int64_t timestamp_ms) const {
   for (const NaiveBatch& batch : batches)
     for (const NaiveRecord& record : batch.records)
       if (record.offset >= start && record.timestamp_ms >= timestamp_ms)
-        return FoundOffset{record.timestamp_ms, record.offset, batch.leader_epoch};
+        return OffsetLookupResult{record.timestamp_ms, record.offset, batch.leader_epoch};
   return std::nullopt;
 }
 

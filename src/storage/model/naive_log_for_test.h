@@ -52,11 +52,11 @@ void PrintTo(const NaiveBatch& batch, std::ostream* to);  // for gtest
 
 struct NaiveProducer {
   ProducerEpoch epoch = no_producer_epoch;
-  int32_t last_sequence = -1;             // in this epoch
-  Offset last_data_offset = no_offset;    // in this epoch
-  Offset last_offset = no_offset;         // including markers
-  Offset open_from = no_offset;           // the first offset of its open transaction
-  std::vector<const NaiveBatch*> recent;  // the last five batches in this epoch
+  int32_t last_sequence = -1;                   // in this epoch
+  Offset last_data_offset = no_offset;          // in this epoch
+  Offset last_offset = no_offset;               // including markers
+  Offset transaction_first_offset = no_offset;  // the first offset of its open transaction
+  std::vector<const NaiveBatch*> recent;        // the last five batches in this epoch
 };
 
 class NaiveLog {
@@ -78,11 +78,11 @@ class NaiveLog {
   void remove_below(Offset base);
   [[nodiscard]] std::map<ProducerId, NaiveProducer> producers() const;
   // Adopts the batches found at startup. Batches that reappeared are added back to the history.
-  void take_back(std::vector<NaiveBatch> found);
+  void adopt_recovered(std::vector<NaiveBatch> found);
   // These restrict a producer's state to its remaining batches plus those below `from`; to its remaining markers; or to
   // its batches at or after `from`.
-  void forget_gone_batches_of(ProducerId id, Offset from = Offset(0));
-  void forget_gone_markers_of(ProducerId id);
+  void forget_removed_batches(ProducerId id, Offset from = Offset(0));
+  void forget_removed_markers(ProducerId id);
   void remember_from(ProducerId id, Offset from);
   [[nodiscard]] Offset last_stable_offset() const;
   [[nodiscard]] bool is_aborted(const NaiveBatch& batch) const;
@@ -90,12 +90,12 @@ class NaiveLog {
   [[nodiscard]] Offset limit(ReadIsolation isolation) const;
   // The batches that a consumer sees starting at `from`. For read_committed, excludes markers and aborted batches.
   [[nodiscard]] std::vector<NaiveBatch> readable(Offset from, ReadIsolation isolation) const;
-  [[nodiscard]] std::optional<FoundOffset> first_of_time(int64_t timestamp_ms) const;
+  [[nodiscard]] std::optional<OffsetLookupResult> offset_for_timestamp(int64_t timestamp_ms) const;
   // The last committed value of each key. A tombstone removes the key.
   [[nodiscard]] State committed_state() const;
 
  private:
-  [[nodiscard]] bool is_gone(const NaiveBatch& batch) const;
+  [[nodiscard]] bool is_removed(const NaiveBatch& batch) const;
   [[nodiscard]] bool opens_transaction(const NaiveBatch& batch) const;
   // Returns the marker that ends the batch's transaction, or null if it is still open.
   [[nodiscard]] const NaiveBatch* marker_of(const NaiveBatch& batch) const;

@@ -48,19 +48,19 @@ std::string_view control_record_name(ControlRecordType type) {
 
 // Returns the offset of the first record with the batch's max timestamp, using the broker's timestamp lookup code.
 result<std::optional<Offset>, BatchError> offset_of_max_timestamp(ByteView batch) {
-  RecordPlaces places(batch);
+  RecordTimestampIterator positions(batch);
   while (true) {
-    MOLDAU_TRY(const std::optional<RecordPlace> place, places.next());
-    if (!place) return std::nullopt;
-    if (place->timestamp_ms == places.header().max_timestamp_ms) return place->offset;
+    MOLDAU_TRY(const std::optional<OffsetAndTimestamp> position, positions.next());
+    if (!position) return std::nullopt;
+    if (position->timestamp_ms == positions.header().max_timestamp_ms) return position->offset;
   }
 }
 
 constexpr LeaderEpoch leader_epoch{3};
-constexpr size_t shown_value_max_bytes = 1024;
+constexpr size_t max_inline_value_bytes = 1024;
 
 void put_bytes(json::object& out, std::string_view name, std::optional<ByteView> bytes) {
-  if (bytes && bytes->size() > shown_value_max_bytes) {
+  if (bytes && bytes->size() > max_inline_value_bytes) {
     out[std::string(name) + "Size"] = bytes->size();
     out[std::string(name) + "Sha256"] = sha256_hex(*bytes);
   } else {
@@ -73,15 +73,15 @@ size_t utf8_length(unsigned char first) {
 }
 
 // Replaces each invalid byte by U+FFFD, as Java does when it decodes UTF-8.
-std::string java_text(std::string_view text) {
+std::string java_string(std::string_view text) {
   std::string out;
   while (!text.empty()) {
     const size_t length = utf8_length(static_cast<unsigned char>(text.front()));
     const auto is_continuation = [](char c) { return (static_cast<unsigned char>(c) & 0xc0) == 0x80; };
-    const bool is_whole =
+    const bool is_complete =
         length > 0 && length <= text.size() && std::ranges::all_of(text.substr(1, length - 1), is_continuation);
-    out += is_whole ? text.substr(0, length) : std::string_view("\xef\xbf\xbd");
-    text.remove_prefix(is_whole ? length : 1);
+    out += is_complete ? text.substr(0, length) : std::string_view("\xef\xbf\xbd");
+    text.remove_prefix(is_complete ? length : 1);
   }
   return out;
 }
@@ -96,10 +96,10 @@ json::object describe(const RecordBatchHeader& header, const Record& record) {
   put_bytes(out, "key", record.key);
   put_bytes(out, "value", record.value);
   json::array headers;
-  for (const RecordHeader& one : record.headers) {
-    json::object described{{"key", java_text(one.key)}};
-    put_bytes(described, "value", one.value);
-    headers.push_back(std::move(described));
+  for (const RecordHeader& record_header : record.headers) {
+    json::object description{{"key", java_string(record_header.key)}};
+    put_bytes(description, "value", record_header.value);
+    headers.push_back(std::move(description));
   }
   out["headers"] = std::move(headers);
   if (header.is_control() && record.key) {
@@ -109,189 +109,191 @@ json::object describe(const RecordBatchHeader& header, const Record& record) {
 }
 
 // The readable records of a batch.
-struct ReadRecords {
+struct ParsedBatchRecords {
   json::array records;
-  bool is_whole = true;  // all records were parsed
+  bool is_complete = true;  // all records were parsed
 };
 
-ReadRecords read_records(ByteView batch) {
-  ReadRecords read;
+ParsedBatchRecords read_records(ByteView batch) {
+  ParsedBatchRecords parsed;
   RecordIterator records(batch);
   while (true) {
     const auto record = records.next();
-    read.is_whole = record.has_value();
-    if (!record || *record == nullptr) return read;
-    read.records.push_back(describe(records.header(), **record));
+    parsed.is_complete = record.has_value();
+    if (!record || *record == nullptr) return parsed;
+    parsed.records.push_back(describe(records.header(), **record));
   }
 }
 
-std::string compare_fields(const json::object& got, const json::object& wanted) {
-  for (const auto& [name, value] : got) {
-    const json::value* theirs = wanted.if_contains(name);
-    if (std::string wrong = difference(value, theirs == nullptr ? json::value(nullptr) : *theirs); !wrong.empty())
-      return std::string(name) + wrong;
+std::string compare_fields(const json::object& actual, const json::object& expected) {
+  for (const auto& [name, value] : actual) {
+    const json::value* theirs = expected.if_contains(name);
+    if (std::string mismatch = difference(value, theirs == nullptr ? json::value(nullptr) : *theirs); !mismatch.empty())
+      return std::string(name) + mismatch;
   }
   return {};
 }
 
-std::string compare_records(const ReadRecords& got, const json::object& wanted) {
-  if (got.is_whole == wanted.contains("recordsError"))
-    return got.is_whole ? "expected a record error, but all records were parsed" : "cannot parse a record";
-  const json::array& theirs = wanted.at("records").as_array();
-  if (theirs.size() != got.records.size())
-    return fmt::format("got {} records, expected {}", got.records.size(), theirs.size());
+std::string compare_records(const ParsedBatchRecords& actual, const json::object& expected) {
+  if (actual.is_complete == expected.contains("recordsError"))
+    return actual.is_complete ? "expected a record error, but all records were parsed" : "cannot parse a record";
+  const json::array& theirs = expected.at("records").as_array();
+  if (theirs.size() != actual.records.size())
+    return fmt::format("got {} records, expected {}", actual.records.size(), theirs.size());
   for (size_t i = 0; i < theirs.size(); ++i) {
     json::object record = theirs[i].as_object();
     record.erase("controlError");  // the key is too short, so there is no controlType either
-    const json::object& ours = got.records[i].as_object();
+    const json::object& ours = actual.records[i].as_object();
     if (!ours.contains("sequence")) record.erase("sequence");  // undefined for a negative offset delta
-    if (std::string wrong = difference(json::value(ours), json::value(record)); !wrong.empty())
-      return fmt::format("record {}: {}", i, wrong);
+    if (std::string mismatch = difference(json::value(ours), json::value(record)); !mismatch.empty())
+      return fmt::format("record {}: {}", i, mismatch);
   }
   return {};
 }
 
-std::string check_batch(ByteView batch, const json::object& wanted) {
+std::string check_batch(ByteView batch, const json::object& expected) {
   const RecordBatchHeader header = read_batch_header(batch);
   const bool is_append_time = header.timestamp_type() == TimestampType::log_append_time;
-  json::object got{{"magic", header.magic},
-                   {"baseOffset", header.base_offset.value()},
-                   {"lastOffset", header.last_offset().value()},
-                   {"nextOffset", header.next_offset().value()},
-                   {"sizeInBytes", batch.size()},
-                   {"crc", header.crc},
-                   {"partitionLeaderEpoch", header.leader_epoch.value()},
-                   {"timestampType", is_append_time ? "LogAppendTime" : "CreateTime"},
-                   {"maxTimestamp", header.max_timestamp_ms},
-                   {"baseTimestamp", header.base_timestamp_ms},
-                   {"transactional", header.is_transactional()},
-                   {"control", header.is_control()},
-                   {"producerId", header.producer_id.value()},
-                   {"producerEpoch", header.producer_epoch.value()},
-                   {"baseSequence", header.base_sequence},
-                   {"lastSequence", header.last_sequence()},
-                   {"count", header.count},
-                   {"valid", is_batch_crc_right(batch)}};
-  got["deleteHorizonMs"] = header.delete_horizon_ms() ? json::value(*header.delete_horizon_ms()) : json::value(nullptr);
-  if (const auto codec = header.codec()) got["compression"] = codec_name(*codec);
-  if (std::string wrong = compare_fields(got, wanted); !wrong.empty()) return wrong;
+  json::object actual{{"magic", header.magic},
+                      {"baseOffset", header.base_offset.value()},
+                      {"lastOffset", header.last_offset().value()},
+                      {"nextOffset", header.next_offset().value()},
+                      {"sizeInBytes", batch.size()},
+                      {"crc", header.crc},
+                      {"partitionLeaderEpoch", header.leader_epoch.value()},
+                      {"timestampType", is_append_time ? "LogAppendTime" : "CreateTime"},
+                      {"maxTimestamp", header.max_timestamp_ms},
+                      {"baseTimestamp", header.base_timestamp_ms},
+                      {"transactional", header.is_transactional()},
+                      {"control", header.is_control()},
+                      {"producerId", header.producer_id.value()},
+                      {"producerEpoch", header.producer_epoch.value()},
+                      {"baseSequence", header.base_sequence},
+                      {"lastSequence", header.last_sequence()},
+                      {"count", header.count},
+                      {"valid", is_batch_crc_valid(batch)}};
+  actual["deleteHorizonMs"] =
+      header.delete_horizon_ms() ? json::value(*header.delete_horizon_ms()) : json::value(nullptr);
+  if (const auto codec = header.codec()) actual["compression"] = codec_name(*codec);
+  if (std::string mismatch = compare_fields(actual, expected); !mismatch.empty()) return mismatch;
 
-  if (std::string wrong = compare_records(read_records(batch), wanted); !wrong.empty()) return wrong;
-  if (wanted.contains("offsetOfMaxTimestamp")) {
+  if (std::string mismatch = compare_records(read_records(batch), expected); !mismatch.empty()) return mismatch;
+  if (expected.contains("offsetOfMaxTimestamp")) {
     const auto offset = offset_of_max_timestamp(batch);
-    if (!offset) return wanted.contains("recordsError") ? "" : "cannot find the offset of the max timestamp";
+    if (!offset) return expected.contains("recordsError") ? "" : "cannot find the offset of the max timestamp";
     const json::value ours = *offset ? json::value((*offset)->value()) : json::value(nullptr);
-    if (std::string wrong = difference(ours, wanted.at("offsetOfMaxTimestamp")); !wrong.empty())
-      return "offsetOfMaxTimestamp" + wrong;
+    if (std::string mismatch = difference(ours, expected.at("offsetOfMaxTimestamp")); !mismatch.empty())
+      return "offsetOfMaxTimestamp" + mismatch;
   }
   return {};
 }
 
-std::string check_legacy_batch(const LegacyBatch& batch, ByteView bytes, const json::object& wanted) {
+std::string check_legacy_batch(const LegacyBatch& batch, ByteView bytes, const json::object& expected) {
   static constexpr std::string_view time_types[] = {"NoTimestampType", "CreateTime", "LogAppendTime"};
-  json::object got{{"magic", batch.magic},
-                   {"sizeInBytes", bytes.size()},
-                   {"crc", batch.crc},
-                   {"timestampType", time_types[static_cast<int>(batch.timestamp_type) + 1]},
-                   {"maxTimestamp", batch.max_timestamp_ms},
-                   {"compression", codec_name(batch.codec)},
-                   {"valid", batch.is_crc_right}};
+  json::object actual{{"magic", batch.magic},
+                      {"sizeInBytes", bytes.size()},
+                      {"crc", batch.crc},
+                      {"timestampType", time_types[static_cast<int>(batch.timestamp_type) + 1]},
+                      {"maxTimestamp", batch.max_timestamp_ms},
+                      {"compression", codec_name(batch.codec)},
+                      {"valid", batch.is_crc_valid}};
   if (!batch.records_error) {
-    got["baseOffset"] = batch.base_offset().value();
-    got["lastOffset"] = batch.last_offset.value();
+    actual["baseOffset"] = batch.base_offset().value();
+    actual["lastOffset"] = batch.last_offset.value();
   }
-  if (std::string wrong = compare_fields(got, wanted); !wrong.empty()) return wrong;
-  ReadRecords read;
-  read.is_whole = !batch.records_error;
+  if (std::string mismatch = compare_fields(actual, expected); !mismatch.empty()) return mismatch;
+  ParsedBatchRecords parsed;
+  parsed.is_complete = !batch.records_error;
   for (const LegacyRecord& record : batch.records) {
-    json::object described{
+    json::object description{
         {"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}, {"sizeInBytes", record.size_bytes}};
-    put_bytes(described, "key", record.key);
-    put_bytes(described, "value", record.value);
-    read.records.push_back(std::move(described));
+    put_bytes(description, "key", record.key);
+    put_bytes(description, "value", record.value);
+    parsed.records.push_back(std::move(description));
   }
-  return compare_records(read, wanted);
+  return compare_records(parsed, expected);
 }
 
 std::string check_reading(ByteView bytes, const json::object& line) {
-  const json::array& wanted = line.at("batches").as_array();
+  const json::array& expected = line.at("batches").as_array();
   BatchCursor cursor(bytes);
   for (size_t index = 0;; ++index) {
     const auto next = cursor.next();
     std::optional<LegacyBatch> legacy;
-    bool is_refused = !next.has_value();
+    bool is_rejected = !next.has_value();
     if (next && *next && (*next)->magic < 2) {
-      auto read = read_legacy_batch((*next)->bytes);
-      is_refused = !read.has_value();
-      if (read) legacy = std::move(*read);
+      auto parsed = read_legacy_batch((*next)->bytes);
+      is_rejected = !parsed.has_value();
+      if (parsed) legacy = std::move(*parsed);
     }
-    if (is_refused || !*next) {
-      if (index < wanted.size()) return fmt::format("got {} batches, expected {}", index, wanted.size());
-      if (is_refused != line.contains("batchesError"))
-        return is_refused ? "next batch rejected" : "expected a batch error";
+    if (is_rejected || !*next) {
+      if (index < expected.size()) return fmt::format("got {} batches, expected {}", index, expected.size());
+      if (is_rejected != line.contains("batchesError"))
+        return is_rejected ? "next batch rejected" : "expected a batch error";
       return {};
     }
-    if (index == wanted.size()) return "more batches than expected";
-    const json::object& theirs = wanted[index].as_object();
-    const std::string wrong =
+    if (index == expected.size()) return "more batches than expected";
+    const json::object& theirs = expected[index].as_object();
+    const std::string mismatch =
         legacy ? check_legacy_batch(*legacy, (*next)->bytes, theirs) : check_batch((*next)->bytes, theirs);
-    if (!wrong.empty()) return fmt::format("batch {}: {}", index, wrong);
+    if (!mismatch.empty()) return fmt::format("batch {}: {}", index, mismatch);
   }
 }
 
-std::string compare_refusal(const BatchRejection& got, const json::object& wanted) {
-  const int64_t code = number_of(wanted, "errorCode");
-  if (code != -1 && static_cast<int64_t>(got.code) != code)
-    return fmt::format("got error {} ({}), expected {}", static_cast<int16_t>(got.code), got.message, code);
-  if (const json::value* theirs = find(wanted, "recordErrors")) {
+std::string compare_rejection(const BatchRejection& actual, const json::object& expected) {
+  const int64_t code = number_of(expected, "errorCode");
+  if (code != -1 && static_cast<int64_t>(actual.code) != code)
+    return fmt::format("got error {} ({}), expected {}", static_cast<int16_t>(actual.code), actual.message, code);
+  if (const json::value* theirs = find(expected, "recordErrors")) {
     const json::array& errors = theirs->as_array();
-    if (errors.size() != got.record_errors.size()) return fmt::format("{} record errors", got.record_errors.size());
+    if (errors.size() != actual.record_errors.size())
+      return fmt::format("{} record errors", actual.record_errors.size());
     for (size_t i = 0; i < errors.size(); ++i)
-      if (number_of(errors[i].as_object(), "batchIndex") != got.record_errors[i].batch_index)
+      if (number_of(errors[i].as_object(), "batchIndex") != actual.record_errors[i].batch_index)
         return "record error index mismatch";
   }
   return {};
 }
 
-std::string compare_written(ByteView got, const ValidatedBatch& validated, const Bytes& sent,
-                            const json::object& wanted) {
-  if (number_of(wanted, "firstOffset") != validated.header.base_offset.value() ||
-      number_of(wanted, "lastOffset") != validated.header.last_offset().value())
+std::string compare_written(ByteView actual, const ValidatedBatch& validated, const Bytes& original,
+                            const json::object& expected) {
+  if (number_of(expected, "firstOffset") != validated.header.base_offset.value() ||
+      number_of(expected, "lastOffset") != validated.header.last_offset().value())
     return "offset mismatch";
-  if (number_of(wanted, "maxTimestamp") != validated.header.max_timestamp_ms) return "max timestamp mismatch";
-  if (number_of(wanted, "writtenSize") != static_cast<int64_t>(got.size())) return "size mismatch";
-  if (wanted.contains("written")) return difference(got, hex_of(wanted, "written"));
-  if (sent.size() > shown_value_max_bytes / 2) return {};  // the vector omits long batches
-  return difference(got, sent);
+  if (number_of(expected, "maxTimestamp") != validated.header.max_timestamp_ms) return "max timestamp mismatch";
+  if (number_of(expected, "writtenSize") != static_cast<int64_t>(actual.size())) return "size mismatch";
+  if (expected.contains("written")) return difference(actual, hex_of(expected, "written"));
+  if (original.size() > max_inline_value_bytes / 2) return {};  // the vector omits long batches
+  return difference(actual, original);
 }
 
-std::string check_append(Bytes bytes, AppendOrigin origin, int64_t clock_ms, const json::object& wanted) {
-  const Bytes sent = bytes;
+std::string check_append(Bytes bytes, AppendOrigin origin, int64_t clock_ms, const json::object& expected) {
+  const Bytes original = bytes;
   BatchCursor cursor(bytes);
   const auto next = cursor.next();
-  if (!next || !*next || (*next)->magic != 2) return bool_of(wanted, "ok") ? "not a magic 2 batch" : "";
+  if (!next || !*next || (*next)->magic != 2) return bool_of(expected, "ok") ? "not a magic 2 batch" : "";
   const MutableByteView batch = MutableByteView(bytes).first((*next)->bytes.size());
   const auto validated = validate_batch(batch, origin, ValidationSettings{}, Offset(0), leader_epoch, clock_ms);
-  if (validated.has_value() != bool_of(wanted, "ok"))
+  if (validated.has_value() != bool_of(expected, "ok"))
     return validated ? "unexpectedly accepted" : fmt::format("unexpectedly rejected: {}", validated.error().message);
-  if (!validated) return compare_refusal(validated.error(), wanted);
-  return compare_written(validated->rewritten ? ByteView(*validated->rewritten) : ByteView(batch), *validated, sent,
-                         wanted);
+  if (!validated) return compare_rejection(validated.error(), expected);
+  return compare_written(validated->rewritten ? ByteView(*validated->rewritten) : ByteView(batch), *validated, original,
+                         expected);
 }
 
 // Checks both stages of the produce path: request validation, then append validation.
 std::string check_produce(const Bytes& bytes, int64_t clock_ms, const json::object& line) {
   constexpr int16_t produce_version = 13;
-  const json::object& request_verdict = object_of(line, "produceCheck");
-  const json::object& append_verdict = object_of(line, "append");
+  const json::object& expected_request = object_of(line, "produceCheck");
+  const json::object& expected_append = object_of(line, "append");
   const auto single = single_produced_batch(bytes, produce_version);
-  if (!bool_of(request_verdict, "ok"))
-    return single ? "request unexpectedly accepted" : compare_refusal(single.error(), request_verdict);
+  if (!bool_of(expected_request, "ok"))
+    return single ? "request unexpectedly accepted" : compare_rejection(single.error(), expected_request);
   if (!single) {
-    if (bool_of(append_verdict, "ok")) return "request unexpectedly rejected: " + single.error().message;
-    return compare_refusal(single.error(), append_verdict);
+    if (bool_of(expected_append, "ok")) return "request unexpectedly rejected: " + single.error().message;
+    return compare_rejection(single.error(), expected_append);
   }
-  return check_append(to_bytes(*single), AppendOrigin::client, clock_ms, append_verdict);
+  return check_append(to_bytes(*single), AppendOrigin::client, clock_ms, expected_append);
 }
 
 }  // namespace
@@ -303,7 +305,7 @@ void check_batches(const std::filesystem::path& path, std::string_view file, Rep
       clock_ms = number_of(line, "clock");
       return;
     }
-    const std::string name = text_of(line, "case");
+    const std::string name = string_of(line, "case");
     const Bytes bytes = hex_of(line, "hex");
     report.add(file, name + ":read", check_reading(bytes, line));
     report.add(file, name + ":produce", check_produce(bytes, clock_ms, line));

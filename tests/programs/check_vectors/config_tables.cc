@@ -50,7 +50,7 @@ std::string_view unit_name(metadata::TimeUnit unit) {
 }
 
 // Describes the allowed values as Kafka's validators do; \N for a key without a validator.
-std::string valid_text(const Allowed& allowed) {
+std::string describe_valid_values(const Allowed& allowed) {
   switch (allowed.kind) {
     case Allowed::Kind::any:
       return "\\N";
@@ -80,7 +80,7 @@ std::string valid_text(const Allowed& allowed) {
   return {};
 }
 
-std::string text_or_null(const json::object& row, std::string_view field) {
+std::string string_or_null(const json::object& row, std::string_view field) {
   const json::value* value = find(row, field);
   return value == nullptr ? "\\N" : std::string(value->as_string());
 }
@@ -93,7 +93,7 @@ std::vector<std::string> synonyms_of(const json::object& row) {
     for (const json::value& name : names->as_array()) synonyms.emplace_back(name.as_string());
   if (const json::value* keys = find(row, "brokerSynonyms"))
     for (const json::value& key : keys->as_array())
-      synonyms.push_back(text_of(key.as_object(), "name") + ":" + text_of(key.as_object(), "unit"));
+      synonyms.push_back(string_of(key.as_object(), "name") + ":" + string_of(key.as_object(), "unit"));
   if (const json::value* key = find(row, "brokerSynonym")) synonyms.push_back(std::string(key->as_string()) + ":same");
   return synonyms;
 }
@@ -107,15 +107,15 @@ std::vector<std::string> synonyms_of(const ConfigKey& key) {
 
 std::string check_key(const json::object& row, const ConfigKey* key) {
   if (key == nullptr) return "missing from the table";
-  if (type_name(key->type) != text_of(row, "type")) return fmt::format("wrong type: {}", type_name(key->type));
+  if (type_name(key->type) != string_of(row, "type")) return fmt::format("wrong type: {}", type_name(key->type));
   if (key->required != bool_of(row, "required")) return "required flag mismatch";
   const auto default_value = key->default_value ? std::string(*key->default_value) : "\\N";
-  if (default_value != text_or_null(row, "default")) return fmt::format("wrong default: {}", default_value);
-  if (valid_text(key->allowed) != text_or_null(row, "valid"))
-    return fmt::format("wrong valid values: {}", valid_text(key->allowed));
-  if (importance_name(key->importance) != text_of(row, "importance")) return "importance mismatch";
+  if (default_value != string_or_null(row, "default")) return fmt::format("wrong default: {}", default_value);
+  if (describe_valid_values(key->allowed) != string_or_null(row, "valid"))
+    return fmt::format("wrong valid values: {}", describe_valid_values(key->allowed));
+  if (importance_name(key->importance) != string_of(row, "importance")) return "importance mismatch";
   if (key->internal != bool_of(row, "internal")) return "internal flag mismatch";
-  if (find(row, "updateMode") != nullptr && update_mode_name(key->update_mode) != text_of(row, "updateMode"))
+  if (find(row, "updateMode") != nullptr && update_mode_name(key->update_mode) != string_of(row, "updateMode"))
     return fmt::format("wrong update mode: {}", update_mode_name(key->update_mode));
   if (synonyms_of(*key) != synonyms_of(row))
     return fmt::format("wrong synonyms: {}", fmt::join(synonyms_of(*key), ", "));
@@ -126,10 +126,10 @@ std::string check_key(const json::object& row, const ConfigKey* key) {
 
 void check_config_keys(const std::filesystem::path& path, std::string_view file, Report& report) {
   const json::value all = read_json(path);
-  const ConfigTable table = table_of(text_of(all.as_object(), "table"));
+  const ConfigTable table = table_of(string_of(all.as_object(), "table"));
   std::set<std::string> seen;
   for (const json::value& value : all.as_object().at("rows").as_array()) {
-    const std::string name = text_of(value.as_object(), "name");
+    const std::string name = string_of(value.as_object(), "name");
     seen.insert(name);
     report.add(file, name, check_key(value.as_object(), metadata::find_config_key(table, name)));
   }

@@ -20,11 +20,11 @@ using namespace moldau::protocol;
 namespace {
 
 // Checks that the rest of `in` is a message body that decodes to `expected`.
-std::string check_body(Reader& in, const MessageType& type, int16_t version, const json::value& wanted) {
+std::string check_body(Reader& in, const MessageType& type, int16_t version, const json::value& expected) {
   const auto body = type.decode_to_json(in, version);
   if (!body) return "cannot decode: " + body.error().to_string();
   if (in.remaining() != 0) return fmt::format("{} trailing bytes", in.remaining());
-  return difference(*body, wanted);
+  return difference(*body, expected);
 }
 
 // Appends the body that the JSON describes.
@@ -43,13 +43,13 @@ std::string check_frame(const json::object& line, const MessageType& type, const
   const auto read_header = decode<Header>(in, header_version);
   if (!read_header) return "cannot decode the header";
   if (!(*read_header == header)) return "decoded header mismatch";
-  if (std::string wrong = check_body(in, type, version, line.at("json")); !wrong.empty()) return wrong;
+  if (std::string mismatch = check_body(in, type, version, line.at("json")); !mismatch.empty()) return mismatch;
 
   Writer out;
-  const size_t size_at = out.skip(4);
+  const size_t size_position = out.skip(4);
   encode(out, header, header_version);
   append_body(out, type, version, line.at("json"));
-  out.patch_int32(size_at, static_cast<int32_t>(out.size() - 4));
+  out.patch_int32(size_position, static_cast<int32_t>(out.size() - 4));
   return difference(out.view(), frame);
 }
 
@@ -85,7 +85,7 @@ std::string check_metadata_record(const json::object& line, const MessageType& t
   if (frame->type != number_of(line, "apiKey") || frame->version != number_of(line, "version"))
     return fmt::format("unexpected frame type {} version {}", frame->type, frame->version);
   if (find_message_type(MessageKind::metadata, frame->type) != &type) return "record type maps to a different message";
-  if (std::string wrong = check_body(in, type, frame->version, line.at("json")); !wrong.empty()) return wrong;
+  if (std::string mismatch = check_body(in, type, frame->version, line.at("json")); !mismatch.empty()) return mismatch;
   Writer out;
   write_metadata_frame(out, *frame);
   append_body(out, type, frame->version, line.at("json"));
@@ -94,29 +94,29 @@ std::string check_metadata_record(const json::object& line, const MessageType& t
 
 // Checks a body with an int16 prefix: the record type for a key, or the version for a value.
 std::string check_prefixed(const Bytes& bytes, int16_t prefix, const MessageType& type, int16_t version,
-                           const json::value& wanted) {
+                           const json::value& expected) {
   Reader in(bytes);
   if (in.int16() != prefix) return "int16 prefix mismatch";
-  if (std::string wrong = check_body(in, type, version, wanted); !wrong.empty()) return wrong;
+  if (std::string mismatch = check_body(in, type, version, expected); !mismatch.empty()) return mismatch;
   Writer out;
   out.int16(prefix);
-  append_body(out, type, version, wanted);
+  append_body(out, type, version, expected);
   return difference(out.view(), bytes);
 }
 
 std::string check_coordinator_record(const json::object& line, const MessageType& key_type) {
   const auto type = static_cast<int16_t>(number_of(line, "apiKey"));
   const auto value_version = static_cast<int16_t>(number_of(line, "valueVersion"));
-  const MessageType* value_type = find_message_type(text_of(line, "valueName"));
+  const MessageType* value_type = find_message_type(string_of(line, "valueName"));
   if (value_type == nullptr) return "no such value type";
   // Each key has a single valid version, but not always 0.
-  if (std::string wrong =
+  if (std::string mismatch =
           check_prefixed(hex_of(line, "keyHex"), type, key_type, key_type.valid_versions.max, line.at("keyJson"));
-      !wrong.empty())
-    return "key: " + wrong;
-  const std::string wrong =
+      !mismatch.empty())
+    return "key: " + mismatch;
+  const std::string mismatch =
       check_prefixed(hex_of(line, "valueHex"), value_version, *value_type, value_version, line.at("valueJson"));
-  return wrong.empty() ? "" : "value: " + wrong;
+  return mismatch.empty() ? "" : "value: " + mismatch;
 }
 
 // Checks a version-prefixed message. The vector has no JSON for it, so this only verifies that it round-trips.
@@ -135,12 +135,12 @@ std::string check_versioned(const Bytes& bytes, const MessageType& type) {
 std::string check_principal(const json::object& line) {
   const Bytes bytes = hex_of(line, "hex");
   const MessageType* type = find_message_type("DefaultPrincipalData");
-  if (std::string wrong = check_versioned(bytes, *type); !wrong.empty()) return wrong;
+  if (std::string mismatch = check_versioned(bytes, *type); !mismatch.empty()) return mismatch;
   Reader in(ByteView(bytes).subspan(2));
-  const json::object wanted{{"type", text_of(line, "type")},
-                            {"name", text_of(line, "name")},
-                            {"tokenAuthenticated", bool_of(line, "tokenAuthenticated")}};
-  return check_body(in, *type, 0, wanted);
+  const json::object expected{{"type", string_of(line, "type")},
+                              {"name", string_of(line, "name")},
+                              {"tokenAuthenticated", bool_of(line, "tokenAuthenticated")}};
+  return check_body(in, *type, 0, expected);
 }
 
 std::string check_remote_log_metadata(const json::object& line, const MessageType& type) {
@@ -158,13 +158,13 @@ std::string check_remote_log_metadata(const json::object& line, const MessageTyp
 }
 
 std::string check_line(const json::object& line) {
-  const std::string kind = text_of(line, "kind");
+  const std::string kind = string_of(line, "kind");
   if (kind == "principal") return check_principal(line);
   if (kind == "consumer-subscription")
     return check_versioned(hex_of(line, "hex"), *find_message_type("ConsumerProtocolSubscription"));
   if (kind == "consumer-assignment")
     return check_versioned(hex_of(line, "hex"), *find_message_type("ConsumerProtocolAssignment"));
-  const MessageType* type = find_message_type(text_of(line, "name"));
+  const MessageType* type = find_message_type(string_of(line, "name"));
   if (type == nullptr) return "no such message";
   if (kind == "request-frame") return check_request_frame(line, *type);
   if (kind == "response-frame") return check_response_frame(line, *type);
@@ -180,8 +180,8 @@ void check_framing(const std::filesystem::path& path, std::string_view file, Rep
   int number = 0;
   for_each_line(path, [&](const json::object& line) {
     const json::value* name = find(line, "name");
-    const std::string what = name != nullptr ? std::string(name->get_string()) : std::string();
-    report.add(file, fmt::format("line-{}:{}:{}", ++number, text_of(line, "kind"), what), check_line(line));
+    const std::string message_name = name != nullptr ? std::string(name->get_string()) : std::string();
+    report.add(file, fmt::format("line-{}:{}:{}", ++number, string_of(line, "kind"), message_name), check_line(line));
   });
 }
 

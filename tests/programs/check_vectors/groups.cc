@@ -25,7 +25,7 @@ using groups::Partitions;
 using groups::SubscribedMember;
 
 Uuid topic_id(const json::object& topics, std::string_view name) {
-  return Uuid::parse(text_of(object_of(topics, name), "topicId")).value();
+  return Uuid::parse(string_of(object_of(topics, name), "topicId")).value();
 }
 
 // Reads {"topic0": [0, 1], ...}.
@@ -43,11 +43,11 @@ SubscribedMember member_of(const json::object& line, const json::object& topics)
     subscribed.push_back(topic_id(topics, topic.get_string()));
   std::ranges::sort(subscribed);
   SubscribedMember member{
-      .id = text_of(line, "memberId"),
+      .id = string_of(line, "memberId"),
       .instance_id = {},
       .topics = std::make_shared<const std::vector<Uuid>>(std::move(subscribed)),
       .current = std::make_shared<const Partitions>(partitions_of(object_of(line, "current"), topics))};
-  if (find(line, "instanceId") != nullptr) member.instance_id = text_of(line, "instanceId");
+  if (find(line, "instanceId") != nullptr) member.instance_id = string_of(line, "instanceId");
   return member;
 }
 
@@ -94,15 +94,15 @@ void check_assignor(Assign assign, const std::filesystem::path& path, std::strin
                     Compare compare) {
   for_each_line(path, [&](const json::object& line) {
     const AssignorInput input = input_of(line);
-    std::vector<Partitions> got;
-    for (const groups::PartitionsPtr& partitions : assign(input)) got.push_back(*partitions);
-    std::vector<Partitions> wanted;
+    std::vector<Partitions> actual;
+    for (const groups::PartitionsPtr& partitions : assign(input)) actual.push_back(*partitions);
+    std::vector<Partitions> expected;
     for (const SubscribedMember& member : input.members) {
       const json::value* assigned = find(object_of(line, "assignment"), member.id);
-      wanted.push_back(assigned ? partitions_of(assigned->as_object(), object_of(line, "topics")) : Partitions());
+      expected.push_back(assigned ? partitions_of(assigned->as_object(), object_of(line, "topics")) : Partitions());
     }
     report.add(file, fmt::format("group-{}-round-{}", number_of(line, "group"), number_of(line, "round")),
-               compare(input, got, wanted));
+               compare(input, actual, expected));
   });
 }
 
@@ -115,8 +115,8 @@ std::vector<groups::PartitionsPtr> share_all(const AssignorInput& input) {
 
 std::set<std::pair<Uuid, int32_t>> assigned_partitions(const std::vector<Partitions>& assignment) {
   std::set<std::pair<Uuid, int32_t>> all;
-  for (const Partitions& of_member : assignment)
-    for (const auto& [topic, partitions] : of_member)
+  for (const Partitions& member_assignment : assignment)
+    for (const auto& [topic, partitions] : member_assignment)
       for (const int32_t partition : partitions) all.emplace(topic, partition);
   return all;
 }
@@ -127,12 +127,12 @@ std::string check_topic_hash(const json::object& line) {
   for (const json::value& value : line.at("topics").as_array()) {
     const json::object& topic = value.as_object();
     groups::HashedTopic hashed{
-        .id = Uuid::parse(text_of(topic, "topicId")).value(), .name = text_of(topic, "name"), .racks = {}};
+        .id = Uuid::parse(string_of(topic, "topicId")).value(), .name = string_of(topic, "name"), .racks = {}};
     for (const json::value& replicas : topic.at("replicas").as_array()) {
       std::vector<std::string>& partition = hashed.racks.emplace_back();
       for (const json::value& broker : replicas.as_array())
         if (const std::string id = std::to_string(broker.get_int64()); find(racks, id) != nullptr)
-          partition.push_back(text_of(racks, id));
+          partition.push_back(string_of(racks, id));
     }
     const int64_t hash = hashes[hashed.name] = groups::topic_hash(hashed);
     if (hash != number_of(topic, "hash")) return fmt::format("wrong hash for topic {}: {}", hashed.name, hash);
@@ -146,11 +146,11 @@ std::string check_topic_hash(const json::object& line) {
 void check_range_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(
       std::bind_front(groups::assign, groups::Assignor::range), path, file, report,
-      [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
-        const auto [ours, theirs] = std::ranges::mismatch(got, wanted);
-        return ours == got.end()
+      [](const AssignorInput& input, const std::vector<Partitions>& actual, const std::vector<Partitions>& expected) {
+        const auto [ours, theirs] = std::ranges::mismatch(actual, expected);
+        return ours == actual.end()
                    ? std::string()
-                   : "assignment mismatch for " + input.members[static_cast<std::size_t>(ours - got.begin())].id;
+                   : "assignment mismatch for " + input.members[static_cast<std::size_t>(ours - actual.begin())].id;
       });
 }
 
@@ -158,9 +158,9 @@ void check_range_assignor(const std::filesystem::path& path, std::string_view fi
 void check_uniform_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(
       std::bind_front(groups::assign, groups::Assignor::uniform), path, file, report,
-      [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
-        const Quality ours = quality_of(input, got);
-        const Quality kafkas = quality_of(input, wanted);
+      [](const AssignorInput& input, const std::vector<Partitions>& actual, const std::vector<Partitions>& expected) {
+        const Quality ours = quality_of(input, actual);
+        const Quality kafkas = quality_of(input, expected);
         if (ours.sum_of_squares > kafkas.sum_of_squares) return "less balanced than Kafka's";
         return ours > kafkas ? "moves more partitions than Kafka" : "";
       });
@@ -169,12 +169,12 @@ void check_uniform_assignor(const std::filesystem::path& path, std::string_view 
 // Members share partitions, so this only checks that every partition is assigned and that no member is idle.
 void check_share_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(share_all, path, file, report,
-                 [](const AssignorInput& input, const std::vector<Partitions>& got,
-                    const std::vector<Partitions>& wanted) -> std::string {
-                   if (assigned_partitions(got) != assigned_partitions(wanted))
+                 [](const AssignorInput& input, const std::vector<Partitions>& actual,
+                    const std::vector<Partitions>& expected) -> std::string {
+                   if (assigned_partitions(actual) != assigned_partitions(expected))
                      return "assigned partitions differ from Kafka's";
-                   for (std::size_t i = 0; i < got.size(); ++i)
-                     if (got[i].empty() && !wanted[i].empty())
+                   for (std::size_t i = 0; i < actual.size(); ++i)
+                     if (actual[i].empty() && !expected[i].empty())
                        return "no partitions assigned to " + input.members[i].id;
                    return "";
                  });

@@ -13,10 +13,10 @@
 
 namespace moldau::vectors {
 
-void for_each_line(const std::filesystem::path& path, const std::function<void(const boost::json::object&)>& use);
+void for_each_line(const std::filesystem::path& path, const std::function<void(const boost::json::object&)>& callback);
 [[nodiscard]] boost::json::value read_json(const std::filesystem::path& path);
 
-[[nodiscard]] std::string text_of(const boost::json::object& object, std::string_view field);
+[[nodiscard]] std::string string_of(const boost::json::object& object, std::string_view field);
 [[nodiscard]] int64_t number_of(const boost::json::object& object, std::string_view field);
 [[nodiscard]] bool bool_of(const boost::json::object& object, std::string_view field);
 [[nodiscard]] Bytes hex_of(const boost::json::object& object, std::string_view field);
@@ -26,7 +26,7 @@ void for_each_line(const std::filesystem::path& path, const std::function<void(c
 
 // Describes the first difference, such as `topics[2].name: got "a", expected "b"`. Returns an empty string if there is
 // none.
-[[nodiscard]] std::string difference(const boost::json::value& got, const boost::json::value& wanted);
-[[nodiscard]] std::string difference(ByteView got, ByteView wanted);
+[[nodiscard]] std::string difference(const boost::json::value& actual, const boost::json::value& expected);
+[[nodiscard]] std::string difference(ByteView actual, ByteView expected);
 
 }  // namespace moldau::vectors

@@ -25,7 +25,7 @@ namespace {
 struct Scenario {
   LogWorld world;
   uint64_t guard = 0;
-  bool holds_high_watermark = false;
+  bool manual_high_watermark = false;
 };
 
 int64_t number(std::string_view text) { return std::stoll(std::string(text)); }
@@ -33,7 +33,7 @@ int64_t number(std::string_view text) { return std::stoll(std::string(text)); }
 std::string set_config(LogConfig& config, std::string_view key, std::string_view value) {
   if (key == "cleanup.policy") {
     config.is_compacted = value.find("compact") != std::string_view::npos;
-    config.is_deleted = value.find("delete") != std::string_view::npos;
+    config.has_delete_policy = value.find("delete") != std::string_view::npos;
   } else if (key == "internal.segment.bytes" || key == "segment.bytes") {
     config.segment_bytes = static_cast<uint32_t>(number(value));
   } else if (key == "segment.ms") {
@@ -66,17 +66,17 @@ std::string set_config(LogConfig& config, std::string_view key, std::string_view
   return {};
 }
 
-json::object refusal(const Error& error) {
-  json::object answer{{"ok", false}, {"errorCode", static_cast<int>(error.code)}};
-  if (error.record_errors.empty()) return answer;
+json::object error_result(const Error& error) {
+  json::object step_result{{"ok", false}, {"errorCode", static_cast<int>(error.code)}};
+  if (error.record_errors.empty()) return step_result;
   json::array records;
   for (const RecordError& record : error.record_errors) records.push_back(record.batch_index);
-  answer["recordErrors"] = std::move(records);
-  return answer;
+  step_result["recordErrors"] = std::move(records);
+  return step_result;
 }
 
 json::object describe(const log_result<AppendInfo>& info) {
-  if (!info) return refusal(info.error());
+  if (!info) return error_result(info.error());
   return {{"ok", true},
           {"firstOffset", info->first_offset.value()},
           {"lastOffset", info->last_offset.value()},
@@ -91,117 +91,117 @@ json::object append(Scenario& scenario, const json::object& step) {
   append.records = records;
   append.leader_epoch = LeaderEpoch(static_cast<int32_t>(number_of(step, "leaderEpoch")));
   append.verification_guard = scenario.guard;
-  if (text_of(step, "origin") == "coordinator") {
+  if (string_of(step, "origin") == "coordinator") {
     append.origin = AppendOrigin::coordinator;
     append.transaction_version = static_cast<int>(number_of(step, "transactionVersion"));
   }
   const auto info = now(scenario.world.log->append_as_leader(append));
-  if (info && !scenario.holds_high_watermark)
+  if (info && !scenario.manual_high_watermark)
     scenario.world.log->update_high_watermark(scenario.world.log->log_end_offset());
   return describe(info);
 }
 
 json::object read(Scenario& scenario, const json::object& step) {
-  const std::string isolation = text_of(step, "isolation");
+  const std::string isolation = string_of(step, "isolation");
   const auto info =
       now(scenario.world.log->read(Offset(number_of(step, "offset")),
                                    static_cast<uint32_t>(number_of(step, "maxBytes")), bool_of(step, "minOneMessage"),
                                    isolation == "log_end"          ? ReadIsolation::log_end
                                    : isolation == "high_watermark" ? ReadIsolation::high_watermark
                                                                    : ReadIsolation::committed));
-  if (!info) return refusal(info.error());
-  json::object answer{{"ok", true},
-                      {"size", int64_t{info->size_bytes}},
-                      {"firstEntryIncomplete", info->is_first_batch_incomplete},
-                      {"hex", to_hex(storage::test::bytes_of(*info))}};
+  if (!info) return error_result(info.error());
+  json::object step_result{{"ok", true},
+                           {"size", int64_t{info->size_bytes}},
+                           {"firstEntryIncomplete", info->is_first_batch_incomplete},
+                           {"hex", to_hex(storage::test::bytes_of(*info))}};
   if (isolation == "txn_committed") {
     json::array aborted;
     for (const AbortedRange& range : info->aborted)
       aborted.push_back({{"producerId", range.producer_id.value()}, {"firstOffset", range.first_offset.value()}});
-    answer["abortedTransactions"] = std::move(aborted);
+    step_result["abortedTransactions"] = std::move(aborted);
   }
-  return answer;
+  return step_result;
 }
 
-json::object take(Scenario& scenario, const json::object& step) {
+json::object run_step(Scenario& scenario, const json::object& step) {
   Log& log = *scenario.world.log;
-  const std::string what = text_of(step, "do");
+  const std::string operation = string_of(step, "do");
   const json::object done{{"ok", true}};
-  if (what == "append") return append(scenario, step);
-  if (what == "read") return read(scenario, step);
-  if (what == "follow") {
+  if (operation == "append") return append(scenario, step);
+  if (operation == "read") return read(scenario, step);
+  if (operation == "follow") {
     const Bytes records = hex_of(step, "hex");
     return describe(
         now(log.append_as_follower(records, LeaderEpoch(static_cast<int32_t>(number_of(step, "leaderEpoch"))))));
   }
-  if (what == "advance-clock") {
+  if (operation == "advance-clock") {
     scenario.world.environment.advance_ms(number_of(step, "ms"));
     return done;
   }
-  if (what == "become-leader") {
-    const auto noted = now(log.assign_epoch_start(LeaderEpoch(static_cast<int32_t>(number_of(step, "leaderEpoch"))),
-                                                  log.log_end_offset()));
-    return noted ? done : refusal(noted.error());
+  if (operation == "become-leader") {
+    const auto status = now(log.assign_epoch_start(LeaderEpoch(static_cast<int32_t>(number_of(step, "leaderEpoch"))),
+                                                   log.log_end_offset()));
+    return status ? done : error_result(status.error());
   }
-  if (what == "high-watermark")
+  if (operation == "high-watermark")
     return {{"ok", true}, {"highWatermark", log.update_high_watermark(Offset(number_of(step, "offset"))).value()}};
-  if (what == "roll") {
+  if (operation == "roll") {
     const auto base = now(log.roll());
-    return base ? json::object{{"ok", true}, {"baseOffset", base->value()}} : refusal(base.error());
+    return base ? json::object{{"ok", true}, {"baseOffset", base->value()}} : error_result(base.error());
   }
-  if (what == "truncate") {
-    const auto cut = now(log.truncate_to(Offset(number_of(step, "offset"))));
-    return cut ? json::object{{"ok", true}, {"truncated", *cut}} : refusal(cut.error());
+  if (operation == "truncate") {
+    const auto truncated = now(log.truncate_to(Offset(number_of(step, "offset"))));
+    return truncated ? json::object{{"ok", true}, {"truncated", *truncated}} : error_result(truncated.error());
   }
-  if (what == "delete-records") {
+  if (operation == "delete-records") {
     const auto moved = now(log.delete_records_before(Offset(number_of(step, "offset"))));
-    return moved ? json::object{{"ok", true}, {"moved", *moved}} : refusal(moved.error());
+    return moved ? json::object{{"ok", true}, {"moved", *moved}} : error_result(moved.error());
   }
-  if (what == "retention") {
+  if (operation == "retention") {
     const auto deleted = now(log.delete_old_segments());
-    return deleted ? json::object{{"ok", true}, {"deletedSegments", *deleted}} : refusal(deleted.error());
+    return deleted ? json::object{{"ok", true}, {"deletedSegments", *deleted}} : error_result(deleted.error());
   }
-  if (what == "compact") {
+  if (operation == "compact") {
     const Offset stable_end = std::min(log.last_stable_offset(), log.active_base_offset());
     const auto found =
         now(measure_cleanable(log, Offset(number_of(step, "firstDirtyOffset")), scenario.world.environment.clock_ms));
-    if (!found) return refusal(found.error());
-    const auto cleaned = now(clean_log(log, found->range, CleaningTerms()));
-    if (!cleaned) return refusal(cleaned.error());
+    if (!found) return error_result(found.error());
+    const auto cleaned = now(clean_log(log, found->range, CleaningOptions()));
+    if (!cleaned) return error_result(cleaned.error());
     // Kafka's cleaner returns 0 if there was nothing to compact.
     const bool is_empty = found->range.first_dirty == found->range.first_uncleanable;
     return {{"ok", true},
             {"firstUncleanableOffset", stable_end.value()},
             {"cleanedUpTo", is_empty ? 0 : cleaned->next_dirty.value()}};
   }
-  if (what == "take-producer-snapshot") {
-    const auto taken = now(log.take_producer_snapshot());
-    return taken ? done : refusal(taken.error());
+  if (operation == "take-producer-snapshot") {
+    const auto status = now(log.take_producer_snapshot());
+    return status ? done : error_result(status.error());
   }
-  if (what == "expire-producers") {
+  if (operation == "expire-producers") {
     log.expire_producers();
     return done;
   }
-  if (what == "offset-for-time") {
+  if (operation == "offset-for-time") {
     const auto found = now(log.offset_for_timestamp(number_of(step, "timestamp")));
-    if (!found) return refusal(found.error());
-    const FoundOffset offset = found->value_or(FoundOffset{});
+    if (!found) return error_result(found.error());
+    const OffsetLookupResult offset = found->value_or(OffsetLookupResult{});
     return {{"ok", true},
             {"offset", offset.offset.value()},
             {"timestamp", offset.timestamp_ms},
             {"leaderEpoch", offset.leader_epoch.value()}};
   }
-  if (what == "end-offset-for-epoch") {
+  if (operation == "end-offset-for-epoch") {
     const auto end = log.end_offset_for_epoch(LeaderEpoch(static_cast<int32_t>(number_of(step, "epoch"))));
     return {{"ok", true}, {"epoch", end ? end->epoch.value() : -1}, {"endOffset", end ? end->end_offset.value() : -1}};
   }
-  if (what == "start-verification") {
+  if (operation == "start-verification") {
     scenario.guard = log.start_verification(ProducerId(number_of(step, "producerId")),
                                             static_cast<int32_t>(number_of(step, "sequence")),
                                             ProducerEpoch(static_cast<int16_t>(number_of(step, "epoch"))), false);
     return {{"ok", true}, {"guard", scenario.guard != 0}};
   }
-  return {{"ok", false}, {"unknown step", what}};
+  return {{"ok", false}, {"unknown step", operation}};
 }
 
 json::object state(const Log& log) {
@@ -226,40 +226,40 @@ json::object state(const Log& log) {
 }
 
 // Removes error messages from Kafka's result, because Moldau words them differently.
-json::object comparable(const json::object& wanted) {
-  json::object kept = wanted;
-  kept.erase("error");
-  if (const json::value* records = wanted.if_contains("recordErrors")) {
+json::object strip_error_messages(const json::object& expected) {
+  json::object normalized = expected;
+  normalized.erase("error");
+  if (const json::value* records = expected.if_contains("recordErrors")) {
     json::array indexes;
     for (const json::value& record : records->as_array()) indexes.push_back(record.at("batchIndex"));
-    kept["recordErrors"] = std::move(indexes);
+    normalized["recordErrors"] = std::move(indexes);
   }
-  return kept;
+  return normalized;
 }
 
 // Describes the batches and records of a log file, independent of compression.
 std::string records_of(ByteView file) {
-  std::string said;
+  std::string output;
   protocol::BatchCursor cursor(file);
   while (true) {
     const auto batch = cursor.next();
-    if (!batch || !*batch) return said;
+    if (!batch || !*batch) return output;
     protocol::RecordIterator records((*batch)->bytes);
     const protocol::RecordBatchHeader& header = records.header();
-    said += fmt::format("{} {} {} {} {}|", header.base_offset.value(), header.last_offset_delta, header.attributes,
-                        header.max_timestamp_ms, header.leader_epoch.value());
+    output += fmt::format("{} {} {} {} {}|", header.base_offset.value(), header.last_offset_delta, header.attributes,
+                          header.max_timestamp_ms, header.leader_epoch.value());
     while (true) {
       const auto record = records.next();
       if (!record || *record == nullptr) break;
-      said += fmt::format("{} {} {} {};", (*record)->offset.value(), (*record)->timestamp_ms,
-                          to_hex((*record)->key.value_or(ByteView())), to_hex((*record)->value.value_or(ByteView())));
+      output += fmt::format("{} {} {} {};", (*record)->offset.value(), (*record)->timestamp_ms,
+                            to_hex((*record)->key.value_or(ByteView())), to_hex((*record)->value.value_or(ByteView())));
     }
   }
 }
 
-std::string compare_files(LogWorld& world, const json::object& wanted, bool compares_records) {
+std::string compare_files(LogWorld& world, const json::object& expected, bool compares_records) {
   std::set<std::string> names;
-  for (const auto& [name, bytes] : wanted) names.insert(name);
+  for (const auto& [name, bytes] : expected) names.insert(name);
   for (const auto& [path, node] : world.environment.disk.files) {
     const std::string name = path.substr(path.rfind('/') + 1);
     if (!name.ends_with(".deleted")) names.insert(name);
@@ -267,15 +267,15 @@ std::string compare_files(LogWorld& world, const json::object& wanted, bool comp
   for (const std::string& name : names) {
     const auto ours = world.environment.disk.files.find("/data/t-0/" + name);
     if (ours == world.environment.disk.files.end()) return fmt::format("missing file {}", name);
-    const json::value* theirs = wanted.if_contains(name);
+    const json::value* theirs = expected.if_contains(name);
     if (theirs == nullptr) return fmt::format("unexpected file {}", name);
     const Bytes bytes = from_hex(theirs->as_string());
     if (compares_records && name.ends_with(".log")) {
       if (records_of(ours->second->bytes) != records_of(bytes)) return fmt::format("record mismatch in {}", name);
       continue;
     }
-    if (std::string wrong = difference(ours->second->bytes, bytes); !wrong.empty())
-      return fmt::format("{}: {}", name, wrong);
+    if (std::string mismatch = difference(ours->second->bytes, bytes); !mismatch.empty())
+      return fmt::format("{}: {}", name, mismatch);
   }
   return {};
 }
@@ -285,22 +285,24 @@ std::string check_scenario(const json::object& line) {
   scenario.world.producers.verify_transactions = bool_of(line, "transactionVerification");
   const json::object& config = object_of(line, "config");
   for (const auto& [key, value] : config)
-    if (std::string wrong = set_config(scenario.world.config, key, value.as_string()); !wrong.empty()) return wrong;
+    if (std::string mismatch = set_config(scenario.world.config, key, value.as_string()); !mismatch.empty())
+      return mismatch;
   scenario.world.open(scenario.world.options());
   const json::array& steps = line.at("steps").as_array();
   for (const json::value& step : steps)
-    scenario.holds_high_watermark =
-        scenario.holds_high_watermark || text_of(step.as_object(), "do") == "high-watermark";
+    scenario.manual_high_watermark =
+        scenario.manual_high_watermark || string_of(step.as_object(), "do") == "high-watermark";
   size_t number = 0;
   for (const json::value& value : steps) {
     const json::object& step = value.as_object();
     ++number;
-    const auto where = [&] { return fmt::format("step {} ({})", number, text_of(step, "do")); };
-    const json::object answer = take(scenario, step);
-    if (std::string wrong = difference(answer, comparable(object_of(step, "answer"))); !wrong.empty())
-      return fmt::format("{}: result {}", where(), wrong);
-    if (std::string wrong = difference(state(*scenario.world.log), object_of(step, "state")); !wrong.empty())
-      return fmt::format("{}: state {}", where(), wrong);
+    const auto where = [&] { return fmt::format("step {} ({})", number, string_of(step, "do")); };
+    const json::object step_result = run_step(scenario, step);
+    if (std::string mismatch = difference(step_result, strip_error_messages(object_of(step, "answer")));
+        !mismatch.empty())
+      return fmt::format("{}: result {}", where(), mismatch);
+    if (std::string mismatch = difference(state(*scenario.world.log), object_of(step, "state")); !mismatch.empty())
+      return fmt::format("{}: state {}", where(), mismatch);
   }
   const auto closed = now(scenario.world.log->close());
   if (!closed) return closed.error().message;
@@ -315,7 +317,7 @@ std::string check_scenario(const json::object& line) {
 void check_logs(const std::filesystem::path& path, std::string_view file, Report& report) {
   for_each_line(path, [&](const json::object& line) {
     if (line.contains("file")) return;
-    report.add(file, text_of(line, "scenario"), check_scenario(line));
+    report.add(file, string_of(line, "scenario"), check_scenario(line));
   });
 }
 

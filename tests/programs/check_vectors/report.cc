@@ -17,32 +17,32 @@ bool matches(std::string_view pattern, std::string_view text) {
 
 }  // namespace
 
-std::vector<LeftOut> read_left_out(const std::string& path) {
+std::vector<SkipRule> read_skip_list(const std::string& path) {
   std::ifstream in(path);
   if (!in) {
     fmt::print(stderr, "error: cannot read the list of skipped cases: {}\n", path);
     std::exit(2);
   }
-  std::vector<LeftOut> list;
+  std::vector<SkipRule> list;
   for (std::string line; std::getline(in, line);) {
     if (line.empty() || line.starts_with('#')) continue;
-    LeftOut& one = list.emplace_back();
-    std::istringstream words(line);
-    words >> one.file >> one.name >> std::ws;
-    std::getline(words, one.reason);
+    SkipRule& rule = list.emplace_back();
+    std::istringstream fields(line);
+    fields >> rule.file >> rule.name >> std::ws;
+    std::getline(fields, rule.reason);
   }
   return list;
 }
 
-const LeftOut* Report::find_left_out(std::string_view file, std::string_view name) const {
-  for (const LeftOut& one : left_out_)
-    if (matches(one.file, file) && matches(one.name, name)) return &one;
+const SkipRule* Report::find_skip_rule(std::string_view file, std::string_view name) const {
+  for (const SkipRule& rule : skip_list_)
+    if (matches(rule.file, file) && matches(rule.name, name)) return &rule;
   return nullptr;
 }
 
 void Report::add(std::string_view file, std::string_view name, std::string_view failure) {
-  if (const LeftOut* left_out = find_left_out(file, name)) {
-    ++left_out_counts_[left_out->reason];
+  if (const SkipRule* skip_list = find_skip_rule(file, name)) {
+    ++skip_counts_[skip_list->reason];
   } else if (failure.empty()) {
     ++passed_;
   } else {
@@ -51,15 +51,15 @@ void Report::add(std::string_view file, std::string_view name, std::string_view 
   }
 }
 
-bool Report::leaves_out(std::string_view file) {
-  const LeftOut* left_out = find_left_out(file, "");
-  if (left_out == nullptr) return false;
-  ++left_out_counts_[left_out->reason];
+bool Report::skips_file(std::string_view file) {
+  const SkipRule* skip_list = find_skip_rule(file, "");
+  if (skip_list == nullptr) return false;
+  ++skip_counts_[skip_list->reason];
   return true;
 }
 
 bool Report::close() const {
-  for (const auto& [reason, count] : left_out_counts_) fmt::print("skipped {}: {}\n", count, reason);
+  for (const auto& [reason, count] : skip_counts_) fmt::print("skipped {}: {}\n", count, reason);
   fmt::print("{} passed, {} failed\n", passed_, failed_);
   return failed_ == 0;
 }

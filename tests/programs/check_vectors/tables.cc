@@ -17,16 +17,16 @@ using protocol::VersionRange;
 
 namespace {
 
-void for_each_row(const std::filesystem::path& path, const std::function<void(const json::object&)>& use) {
+void for_each_row(const std::filesystem::path& path, const std::function<void(const json::object&)>& callback) {
   const json::value table = read_json(path);
-  for (const json::value& row : table.as_object().at("rows").as_array()) use(row.as_object());
+  for (const json::value& row : table.as_object().at("rows").as_array()) callback(row.as_object());
 }
 
 std::string check_error(const json::object& row) {
   const auto code = static_cast<ErrorCode>(number_of(row, "code"));
-  if (protocol::error_name(code) != text_of(row, "name"))
+  if (protocol::error_name(code) != string_of(row, "name"))
     return fmt::format("wrong name: {}", protocol::error_name(code));
-  if (protocol::error_message(code) != text_of(row, "message"))
+  if (protocol::error_message(code) != string_of(row, "message"))
     return fmt::format("wrong message: {}", protocol::error_message(code));
   if (protocol::is_retriable(code) != bool_of(row, "retriable")) return "retriable flag mismatch";
   if (protocol::refreshes_metadata(code) != bool_of(row, "refreshMetadata")) return "refreshMetadata flag mismatch";
@@ -37,7 +37,7 @@ std::string check_api(const json::object& row) {
   const ApiInfo* api = protocol::find_api(static_cast<int16_t>(number_of(row, "key")));
   if (!bool_of(row, "supported")) return api == nullptr ? "" : "in the table, but removed from Kafka";
   if (api == nullptr) return "missing from the table";
-  if (api->name != text_of(row, "name")) return fmt::format("wrong name: {}", api->name);
+  if (api->name != string_of(row, "name")) return fmt::format("wrong name: {}", api->name);
   const VersionRange versions{static_cast<int16_t>(number_of(row, "lowest")),
                               static_cast<int16_t>(number_of(row, "highest"))};
   if (api->message_versions != versions)
@@ -78,16 +78,16 @@ std::string check_advertised(const json::object& listener, bool is_broker, bool 
 }  // namespace
 
 void check_errors(const std::filesystem::path& path, std::string_view file, Report& report) {
-  for_each_row(path, [&](const json::object& row) { report.add(file, text_of(row, "name"), check_error(row)); });
+  for_each_row(path, [&](const json::object& row) { report.add(file, string_of(row, "name"), check_error(row)); });
 }
 
 void check_api_keys(const std::filesystem::path& path, std::string_view file, Report& report) {
-  for_each_row(path, [&](const json::object& row) { report.add(file, text_of(row, "name"), check_api(row)); });
+  for_each_row(path, [&](const json::object& row) { report.add(file, string_of(row, "name"), check_api(row)); });
 }
 
 void check_api_versions(const std::filesystem::path& path, std::string_view file, Report& report) {
   for_each_row(path, [&](const json::object& row) {
-    const std::string listener = text_of(row, "listener");
+    const std::string listener = string_of(row, "listener");
     const bool with_unstable = bool_of(row, "unstableApiVersionsEnabled");
     const std::string name = listener + (with_unstable ? "-with-unstable" : "");
     report.add(file, name, check_advertised(row, listener == "broker", with_unstable));

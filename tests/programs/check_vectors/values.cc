@@ -19,22 +19,24 @@ namespace json = boost::json;
 
 namespace {
 
-Bytes base64_of(const json::object& line, std::string_view field) { return from_base64(text_of(line, field)).value(); }
+Bytes base64_of(const json::object& line, std::string_view field) {
+  return from_base64(string_of(line, field)).value();
+}
 
 template <class Number>
-std::string unlike(std::string_view what, Number got, Number wanted) {
-  return got == wanted ? std::string() : fmt::format("{} is {}, expected {}", what, got, wanted);
+std::string compare_numbers(std::string_view label, Number actual, Number expected) {
+  return actual == expected ? std::string() : fmt::format("{} is {}, expected {}", label, actual, expected);
 }
 
 // Checks "partition": {"50": 31, ...}, which maps each partition count to the key's expected partition.
 template <class PartitionOf>
 std::string check_partitions(const json::object& line, PartitionOf partition_of) {
   for (const auto& [count, partition] : object_of(line, "partition")) {
-    const int32_t got = partition_of(std::stoi(std::string(count)));
-    if (std::string wrong =
-            unlike<int64_t>(fmt::format("partition (out of {})", std::string_view(count)), got, partition.get_int64());
-        !wrong.empty())
-      return wrong;
+    const int32_t actual = partition_of(std::stoi(std::string(count)));
+    if (std::string mismatch = compare_numbers<int64_t>(fmt::format("partition (out of {})", std::string_view(count)),
+                                                        actual, partition.get_int64());
+        !mismatch.empty())
+      return mismatch;
   }
   return {};
 }
@@ -46,7 +48,7 @@ Uuid uuid_of(ByteView bytes) {
 
 std::string check_uuid(const json::object& line) {
   if (line.contains("parse")) {
-    const auto parsed = Uuid::parse(text_of(line, "parse"));
+    const auto parsed = Uuid::parse(string_of(line, "parse"));
     if (parsed.has_value() != bool_of(line, "ok")) return parsed ? "unexpectedly accepted" : "unexpectedly rejected";
     if (!parsed) return {};
     return *parsed == uuid_of(hex_of(line, "hex")) ? "" : "parsed as " + parsed->to_string();
@@ -61,7 +63,7 @@ std::string check_uuid(const json::object& line) {
     return {};
   }
   const Uuid uuid = uuid_of(hex_of(line, "hex"));
-  if (uuid.to_string() != text_of(line, "text")) return "formatted as " + uuid.to_string();
+  if (uuid.to_string() != string_of(line, "text")) return "formatted as " + uuid.to_string();
   if (uuid.is_reserved_directory() != bool_of(line, "reservedDirectory")) return "reservedDirectory flag mismatch";
   return {};
 }
@@ -94,47 +96,49 @@ std::string check_varint(const json::object& line) {
   const Bytes bytes = hex_of(line, "hex");
   if (line.contains("decode")) {
     protocol::Reader in(bytes);
-    const int64_t value = varint_kind(text_of(line, "decode")).read(in);
+    const int64_t value = varint_kind(string_of(line, "decode")).read(in);
     if (in.failed() == bool_of(line, "ok")) return in.failed() ? "unexpectedly rejected" : "unexpectedly accepted";
     if (in.failed()) return {};
     // Java reads an unsigned varint as an int, which may be negative.
-    const int64_t wanted = number_of(line, "value");
-    const bool is_java_int = text_of(line, "decode") == "unsigned-varint" && wanted < 0;
-    if (std::string wrong = unlike("value", is_java_int ? static_cast<int32_t>(value) : value, wanted); !wrong.empty())
-      return wrong;
-    return unlike("length", static_cast<int64_t>(in.position()), number_of(line, "read"));
+    const int64_t expected = number_of(line, "value");
+    const bool is_java_int = string_of(line, "decode") == "unsigned-varint" && expected < 0;
+    if (std::string mismatch = compare_numbers("value", is_java_int ? static_cast<int32_t>(value) : value, expected);
+        !mismatch.empty())
+      return mismatch;
+    return compare_numbers("length", static_cast<int64_t>(in.position()), number_of(line, "read"));
   }
-  const VarintKind& kind = varint_kind(text_of(line, "kind"));
+  const VarintKind& kind = varint_kind(string_of(line, "kind"));
   const int64_t value = number_of(line, "value");
   protocol::Writer out;
   kind.write(out, value);
-  if (std::string wrong = difference(out.view(), bytes); !wrong.empty()) return wrong;
+  if (std::string mismatch = difference(out.view(), bytes); !mismatch.empty()) return mismatch;
   protocol::Reader in(bytes);
   const int64_t read = kind.read(in);
-  return unlike("value", kind.name == "unsigned-varint" && value < 0 ? static_cast<int32_t>(read) : read, value);
+  return compare_numbers("value", kind.name == "unsigned-varint" && value < 0 ? static_cast<int32_t>(read) : read,
+                         value);
 }
 
-std::string unified(std::string name) {
+std::string unify_collision_chars(std::string name) {
   std::ranges::replace(name, '.', '_');
   return name;
 }
 
 std::string check_topic_name(const json::object& line) {
   if (line.contains("a")) {
-    const bool collide = protocol::do_topic_names_collide(text_of(line, "a"), text_of(line, "b"));
+    const bool collide = protocol::do_topic_names_collide(string_of(line, "a"), string_of(line, "b"));
     return collide == bool_of(line, "collide") ? "" : "wrong collision check result";
   }
-  const std::string name = text_of(line, "name");
+  const std::string name = string_of(line, "name");
   const auto invalid = protocol::invalid_topic_name(name);
   if (invalid.has_value() == bool_of(line, "valid"))
     return invalid ? "unexpectedly rejected: " + *invalid : "unexpectedly accepted";
-  if (invalid && *invalid != text_of(line, "error")) return "wrong error message: " + *invalid;
+  if (invalid && *invalid != string_of(line, "error")) return "wrong error message: " + *invalid;
   if (protocol::is_internal_topic(name) != bool_of(line, "internal")) return "internal flag mismatch";
   if (protocol::has_collision_characters(name) != bool_of(line, "hasCollisionChars"))
     return "hasCollisionChars mismatch";
-  if (!protocol::do_topic_names_collide(name, text_of(line, "unified")))
+  if (!protocol::do_topic_names_collide(name, string_of(line, "unified")))
     return "does not collide with its unified name";
-  return unified(name) == text_of(line, "unified") ? "" : "unifies to " + unified(name);
+  return unify_collision_chars(name) == string_of(line, "unified") ? "" : "unifies to " + unify_collision_chars(name);
 }
 
 // Checks each line, naming the case after its line number.
@@ -150,15 +154,16 @@ void check_lines(const std::filesystem::path& path, std::string_view file, Repor
 void check_murmur2(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_lines(path, file, report, [](const json::object& line) {
     const Bytes key = base64_of(line, "key");
-    if (std::string wrong = unlike<int64_t>("hash", client::murmur2(key), number_of(line, "murmur2")); !wrong.empty())
-      return wrong;
+    if (std::string mismatch = compare_numbers<int64_t>("hash", client::murmur2(key), number_of(line, "murmur2"));
+        !mismatch.empty())
+      return mismatch;
     return check_partitions(line, [&](int32_t count) { return client::partition_of_key(key, count); });
   });
 }
 
 void check_coordinator_partitions(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_lines(path, file, report, [](const json::object& line) {
-    const std::string id = text_of(line, "id");
+    const std::string id = string_of(line, "id");
     return check_partitions(line, [&](int32_t count) { return groups::coordinator_partition(id, count); });
   });
 }
@@ -167,20 +172,21 @@ void check_share_partitions(const std::filesystem::path& path, std::string_view 
   constexpr int32_t state_topic_partitions = 50;
   check_lines(path, file, report, [](const json::object& line) {
     const std::string key =
-        fmt::format("{}:{}:{}", text_of(line, "group"), text_of(line, "topicId"), number_of(line, "partition"));
-    if (key != text_of(line, "key")) return "wrong key: " + key;
-    return unlike<int64_t>("share state partition", groups::coordinator_partition(key, state_topic_partitions),
-                           number_of(line, "statePartition"));
+        fmt::format("{}:{}:{}", string_of(line, "group"), string_of(line, "topicId"), number_of(line, "partition"));
+    if (key != string_of(line, "key")) return "wrong key: " + key;
+    return compare_numbers<int64_t>("share state partition", groups::coordinator_partition(key, state_topic_partitions),
+                                    number_of(line, "statePartition"));
   });
 }
 
 void check_checksums(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_lines(path, file, report, [](const json::object& line) {
     const Bytes bytes = base64_of(line, "bytes");
-    if (std::string wrong = unlike<int64_t>("CRC-32C", crc32c(bytes), number_of(line, "crc32c")); !wrong.empty())
-      return wrong;
+    if (std::string mismatch = compare_numbers<int64_t>("CRC-32C", crc32c(bytes), number_of(line, "crc32c"));
+        !mismatch.empty())
+      return mismatch;
     const uLong zlib = crc32(0, reinterpret_cast<const Bytef*>(bytes.data()), static_cast<uInt>(bytes.size()));
-    return unlike<int64_t>("CRC-32", static_cast<int64_t>(zlib), number_of(line, "crc32"));
+    return compare_numbers<int64_t>("CRC-32", static_cast<int64_t>(zlib), number_of(line, "crc32"));
   });
 }
 

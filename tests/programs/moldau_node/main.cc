@@ -12,12 +12,12 @@ moldau::result<moldau::cli::SecureNode, std::string> moldau::cli::prepare_secure
 }
 
 int main(int argc, char** argv) {
-  moldau::cli::CommandLine line({.name = "moldau_node"});
-  moldau::cli::add_server(line.root());
-  const auto work = line.read(argc, argv);
-  if (!work) {
-    fmt::print(stderr, "moldau_node: {}\n", work.error().message);
+  moldau::cli::CommandLine command_line({.name = "moldau_node"});
+  moldau::cli::add_server(command_line.root());
+  const auto action = command_line.parse(argc, argv);
+  if (!action) {
+    fmt::print(stderr, "moldau_node: {}\n", action.error().message);
     return 2;
   }
-  return *work ? static_cast<int>((*work)()) : 0;
+  return *action ? static_cast<int>((*action)()) : 0;
 }
