@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Adds up what each ad earned in each minute, from the topic `clicks` into a table, each click exactly once.
+"""Aggregates per-minute ad earnings from the topic `clicks` into a table, counting each click exactly once.
 
 usage: clicks.py KAFKA POSTGRES VERSION SINCE NAME
 
-A record's key is an ad, its value {"clicked": seconds since 1970, "cents": price}. Each VERSION has tables of its own,
-in a schema of this name, which begin with the clicks of SINCE (in seconds since 1970). NAME must be different for each
-running instance of a version.
+The record key is the ad, and the value is {"clicked": Unix time in seconds, "cents": price}. Each VERSION has its
+own tables, in a schema of that name, covering the clicks from SINCE (Unix time in seconds) onward. NAME must be
+unique among the running instances of a version.
 """
 import collections
 import json
@@ -37,22 +37,22 @@ def main():
     database = psycopg.connect(postgres, autocommit=True)
     database.execute(CREATE.format(version))
 
-    def go_to_position(consumer, partitions):
-        """The table knows where to continue. Without it, the time of the records tells where to begin."""
-        known = dict(database.execute("SELECT partition, next_offset FROM positions").fetchall())
-        begin = consumer.offsets_for_times([TopicPartition(p.topic, p.partition, since * 1000) for p in partitions])
-        for partition in begin:
-            if partition.offset < 0:  # no click is that new yet
+    def restore_positions(consumer, partitions):
+        """Resumes from the positions stored in the database. A partition without one starts at the SINCE timestamp."""
+        stored_offsets = dict(database.execute("SELECT partition, next_offset FROM positions").fetchall())
+        start_offsets = consumer.offsets_for_times([TopicPartition(p.topic, p.partition, since * 1000) for p in partitions])
+        for partition in start_offsets:
+            if partition.offset < 0:  # no record at or after that timestamp yet
                 partition.offset = OFFSET_BEGINNING
-            partition.offset = known.get(partition.partition, partition.offset)
-        consumer.assign(begin)
+            partition.offset = stored_offsets.get(partition.partition, partition.offset)
+        consumer.assign(start_offsets)
 
     consumer = Consumer({
         "bootstrap.servers": kafka, "group.id": f"clicks-{version}",
-        "auto.offset.reset": "error",  # stops if retention has deleted clicks that were not counted
-        "group.instance.id": name,  # an instance that restarts gets its partitions back at once
+        "auto.offset.reset": "error",  # fail if retention has deleted uncounted clicks
+        "group.instance.id": name,  # static membership: a restarted instance regains its partitions immediately
     })
-    consumer.subscribe(["clicks"], on_assign=go_to_position)
+    consumer.subscribe(["clicks"], on_assign=restore_positions)
     while True:
         cents = collections.Counter()
         first, last = {}, {}
@@ -68,7 +68,7 @@ def main():
             for partition in first:
                 cursor.execute(ADVANCE, (partition, last[partition] + 1, first[partition]))
                 if cursor.rowcount == 0:
-                    sys.exit(f"another instance reads partition {partition} now")
+                    sys.exit(f"partition {partition} is now owned by another instance")
             cursor.executemany(ADD, [(*window, earned) for window, earned in cents.items()])
 
 

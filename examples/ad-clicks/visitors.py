@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Writes the clicks of the last two days to the topic `clicks`, then new ones until SIGTERM. One in ten is late.
+"""Produces two days of historical clicks to the topic `clicks`, then live clicks until SIGTERM. One in ten is late.
 
 usage: visitors.py KAFKA SUMS
 
-Each click is also added up in the file SUMS, to compare: a line "MINUTE AD CENTS" for each minute and ad.
+Writes the expected totals to the file SUMS: one "MINUTE AD CENTS" line per minute and ad.
 """
 import collections
 import json

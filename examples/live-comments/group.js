@@ -2,32 +2,32 @@ import { Consumer, stringDeserializers } from '@platformatic/kafka'
 
 export const bootstrapBrokers = process.env.KAFKA.split(',')
 
-// Calls handle() for one comment after the other until SIGTERM, as a member of the group. The group continues where it
-// was; with the mode 'earliest', it begins with the first comment each time. An error ends the program: let systemd or
-// Kubernetes start it again.
+// Joins the group and calls handle() for each comment in order, until SIGTERM. The group resumes from its committed
+// offsets; with the mode 'earliest', it always starts from the first comment. Any error terminates the program, so have
+// systemd or Kubernetes restart it.
 //
-// The program's argument names this process. No other of the group may have the same name at the same time.
+// The command-line argument is the group.instance.id. It must be unique among the group's running processes.
 export async function eachComment (group, handle, mode = 'committed') {
   const consumer = new Consumer({
     clientId: group,
     groupId: group,
-    groupInstanceId: process.argv[2], // a process that restarts gets its partitions back at once
-    sessionTimeout: 10_000, // under another name it waits so long; after 30 seconds it would give up
+    groupInstanceId: process.argv[2], // a restarted process regains its partitions immediately
+    sessionTimeout: 10_000, // a replacement with a new id waits this long; it would give up after 30 seconds
     bootstrapBrokers,
     deserializers: stringDeserializers,
-    autocommit: false // it commits comments that still wait in memory: a crash would skip them
+    autocommit: false // autocommit includes buffered, unprocessed comments, so a crash would skip them
   })
   const comments = await consumer.consume({ topics: ['comments'], mode, fallbackMode: 'earliest' })
 
-  const isMine = ({ partition }) => consumer.assignments?.some(({ partitions }) => partitions.includes(partition))
-  const next = new Map() // partition -> the offset after its last comment that is handled
-  const handled = new Map() // partition -> this comment, while it is not committed
-  let commits = Promise.resolve() // one after the other: each joins the group again if that has changed
+  const isAssigned = ({ partition }) => consumer.assignments?.some(({ partitions }) => partitions.includes(partition))
+  const next = new Map() // partition -> offset after the last handled comment
+  const handled = new Map() // partition -> last handled comment, until it is committed
+  let commits = Promise.resolve() // serialized, because each commit rejoins the group after a rebalance
   function commit () {
     commits = commits.then(async () => {
       const last = [...handled.values()]
       handled.clear()
-      for (const comment of last) if (isMine(comment)) await comment.commit()
+      for (const comment of last) if (isAssigned(comment)) await comment.commit()
     })
     return commits
   }
@@ -36,12 +36,12 @@ export async function eachComment (group, handle, mode = 'committed') {
   let stopping = false
   process.once('SIGTERM', () => {
     stopping = true
-    comments.close() // ends the loop also when no comment comes
+    comments.close() // ends the loop even if no comment arrives
   })
   for await (const comment of comments) {
     if (stopping) break
-    // When a process joins or leaves, the client still has comments in memory that others handle now, or reads some again.
-    if (!isMine(comment) || comment.offset < next.get(comment.partition)) continue
+    // After a rebalance, the client may still buffer comments from revoked partitions, or fetch some comments again.
+    if (!isAssigned(comment) || comment.offset < next.get(comment.partition)) continue
     const content = parse(comment)
     if (content) await handle({ video: comment.key, partition: comment.partition, ...content })
     next.set(comment.partition, comment.offset + 1n)
@@ -52,7 +52,7 @@ export async function eachComment (group, handle, mode = 'committed') {
   await consumer.close()
 }
 
-// A comment that cannot be read is skipped, because nobody misses it. Without this, it would stop its group for good.
+// Skips malformed comments, which are safe to lose. Otherwise, one poison record would block the group forever.
 function parse ({ partition, offset, value }) {
   try {
     return JSON.parse(value)

@@ -1,4 +1,5 @@
-// Hides comments that advertise, by a record behind them in their own partition, so that all readers learn of it.
+// Hides spam comments by producing a hide record to the same partition, so that every consumer sees it after the
+// comment.
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import { bootstrapBrokers, eachComment } from './group.js'
 
@@ -6,7 +7,7 @@ const producer = new Producer({
   clientId: 'moderation',
   bootstrapBrokers,
   serializers: stringSerializers,
-  idempotent: true // waits until all replicas have a record; the default asks for one
+  idempotent: true // implies acks=all; the default is acks=1
 })
 
 await eachComment('moderation', async ({ video, partition, id, text }) => {

@@ -1,9 +1,9 @@
-// Tells the maker of a video about each comment, by a slow service.
+// Notifies a video's creator of each comment, through a slow service.
 import { setTimeout } from 'node:timers/promises'
 import { eachComment } from './group.js'
 
 await eachComment('notification', async ({ video, id }) => {
   if (!id) return
-  await setTimeout(5) // stands for the request to the service
+  await setTimeout(5) // simulates the request to the service
   console.log(video, id)
 })

@@ -1,7 +1,7 @@
-// Counts the visible comments of each video. It keeps them in memory, so it reads all comments again when it starts.
+// Counts the visible comments per video. The state is kept in memory, so it replays the topic at startup.
 import { eachComment } from './group.js'
 
-const visible = new Map() // video -> ids; a record that comes again changes nothing
+const visible = new Map() // video -> ids; a set makes redelivery harmless
 
 await eachComment('ranking', ({ video, id, hides }) => {
   if (!visible.has(video)) visible.set(video, new Set())

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""Lag: the reports read slower than the shop writes, until retention deletes sales that were never read.
+"""Lag: the reporting consumer is slower than the shop's producer, until retention deletes unconsumed sales. The
+records are backdated by 50 minutes, so that you do not have to wait for this.
 
-The sales carry timestamps of 50 minutes ago, so that nobody must wait for that.
-
-usage: lag.py BOOTSTRAP [cured]      cured: reads as fast as it can
+usage: lag.py BOOTSTRAP [cured]      cured: consumes at full speed
 """
 import sys
 import time
@@ -12,11 +11,11 @@ from confluent_kafka import Consumer, Producer
 
 from kafka_topic import create_topic
 
-bootstrap, is_cured = sys.argv[1], "cured" in sys.argv[2:]
+bootstrap, is_fixed = sys.argv[1], "cured" in sys.argv[2:]
 HOUR_MS = 3_600_000
 create_topic(bootstrap, "sales", partitions=1, retention_ms=HOUR_MS)
 producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
-if not is_cured:
+if not is_fixed:
     fifty_minutes_ago = int(time.time() * 1000) - HOUR_MS * 5 // 6
     for number in range(5000):
         producer.produce("sales", value=f"sale {number}", timestamp=fifty_minutes_ago + number)
@@ -27,5 +26,5 @@ consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "reports", "aut
 consumer.subscribe(["sales"])
 while True:
     sale = consumer.poll(1)
-    if sale is not None and not is_cured:
+    if sale is not None and not is_fixed:
         time.sleep(0.5)

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Poison record: the consumer fails at an order that is no JSON. It is restarted, reads the same order, and fails again.
+"""Poison record: the consumer crashes on an order that is not valid JSON. It restarts, fetches the same order, and
+crashes again.
 
-usage: poison_record.py BOOTSTRAP [cured]      cured: the consumer puts such orders into another topic, and goes on
+usage: poison_record.py BOOTSTRAP [cured]      cured: sends such orders to a dead-letter topic and continues
 """
 import json
 import sys
@@ -11,11 +12,11 @@ from confluent_kafka import Consumer, Producer
 
 from kafka_topic import create_topic
 
-bootstrap, is_cured = sys.argv[1], "cured" in sys.argv[2:]
+bootstrap, is_fixed = sys.argv[1], "cured" in sys.argv[2:]
 create_topic(bootstrap, "orders", partitions=1)
 create_topic(bootstrap, "orders-failed", partitions=1)
 producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
-if not is_cured:
+if not is_fixed:
     for number in range(100):
         producer.produce("orders", key=f"order-{number}", value=json.dumps({"pears": 2}) if number != 40 else '{"pears": two}')
     producer.flush()
@@ -33,7 +34,7 @@ def bill_orders():
             try:
                 json.loads(order.value())["pears"]
             except ValueError:
-                if not is_cured:
+                if not is_fixed:
                     raise
                 producer.produce("orders-failed", key=order.key(), value=order.value())
                 producer.flush()
@@ -42,7 +43,7 @@ def bill_orders():
         consumer.close()
 
 
-while True:  # as a supervisor does
+while True:  # restart on failure, like a supervisor
     try:
         bill_orders()
     except ValueError as error:

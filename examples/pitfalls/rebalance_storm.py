@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Rebalance storm: one of two workers is restarted again and again, and each time all partitions are dealt out anew.
+"""Rebalance storm: one of two workers keeps restarting, and each restart reassigns all partitions.
 
-usage: rebalance_storm.py BOOTSTRAP [cured]      cured: the worker stays
+usage: rebalance_storm.py BOOTSTRAP [cured]      cured: the worker stays up
 """
 import sys
 import time
@@ -10,7 +10,7 @@ from confluent_kafka import Consumer
 
 from kafka_topic import create_topic
 
-bootstrap, is_cured = sys.argv[1], "cured" in sys.argv[2:]
+bootstrap, is_fixed = sys.argv[1], "cured" in sys.argv[2:]
 create_topic(bootstrap, "jobs", partitions=4)
 
 
@@ -24,7 +24,7 @@ def start(worker):
 steady, restarted = start("steady"), start("restarted")
 while True:
     end = time.monotonic() + 2
-    while is_cured or time.monotonic() < end:
+    while is_fixed or time.monotonic() < end:
         steady.poll(0.05)
         restarted.poll(0.05)
     restarted.close()

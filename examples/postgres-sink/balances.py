@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Adds the records of the topic `transfers` to the table `accounts`, each exactly once, however often it is killed.
+"""Applies each record of the topic `transfers` to the table `accounts` exactly once, even across crashes.
 
 usage: balances.py KAFKA POSTGRES NAME
 
-A record's key is an account and its value an amount. NAME must be different for each running instance.
+The record key is the account, and the value is the amount. NAME must be unique among the running instances.
 """
 import sys
 
@@ -13,7 +13,7 @@ from confluent_kafka import Consumer, KafkaException
 CREATE = """
 CREATE TABLE IF NOT EXISTS accounts (account text PRIMARY KEY, balance bigint NOT NULL, last_offset bigint NOT NULL)
 """
-# A record that comes again has an offset that the row has seen, so it changes nothing.
+# A redelivered record is a no-op, because its offset is not greater than the row's last_offset.
 ADD = """
 INSERT INTO accounts AS known VALUES (%s, %s, %s)
 ON CONFLICT (account) DO UPDATE SET balance = known.balance + excluded.balance, last_offset = excluded.last_offset
@@ -33,7 +33,7 @@ def main():
     consumer = Consumer({
         "bootstrap.servers": kafka, "group.id": "balances", "auto.offset.reset": "earliest",
         "enable.auto.offset.store": False,  # only offsets that the loop below stores are committed
-        "group.instance.id": name,  # a restarted instance gets its partitions back at once
+        "group.instance.id": name,  # static membership: a restarted instance regains its partitions immediately
     })
     consumer.subscribe(["transfers"])
     with psycopg.connect(postgres) as database:
@@ -43,7 +43,7 @@ def main():
             with database.cursor() as cursor:
                 cursor.executemany(ADD, records(messages))
             database.commit()
-            for message in messages:  # never before the database has them
+            for message in messages:  # only after the database commit
                 consumer.store_offsets(message)
 
 

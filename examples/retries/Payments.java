@@ -13,18 +13,18 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Makes the payments of a topic. One that fails goes to TOPIC.retry or TOPIC.dead, and those behind it do not wait.
+ * Processes the payments in a topic. A failed payment goes to TOPIC.retry or TOPIC.dead without blocking later ones.
  *
  * <p>usage: Payments KAFKA TOPIC
  */
 class Payments {
-  static final int ATTEMPTS = 3;
+  static final int MAX_ATTEMPTS = 3;
 
-  /** Stands for your work. IllegalArgumentException means that no other attempt can succeed. */
+  /** Placeholder for your business logic. IllegalArgumentException is not retriable. */
   static void pay(byte[] customer, byte[] value, int attempt) {
     var payment = Pattern.compile("\\{\"id\":(\\d+),\"fails\":(\\d+)}").matcher(new String(value, UTF_8));
     if (!payment.matches()) throw new IllegalArgumentException("not a payment");
-    if (attempt <= Integer.parseInt(payment.group(2))) throw new IllegalStateException("the bank does not answer");
+    if (attempt <= Integer.parseInt(payment.group(2))) throw new IllegalStateException("the bank is not responding");
     System.out.println(new String(customer, UTF_8) + " " + payment.group(1));
   }
 
@@ -36,28 +36,28 @@ class Payments {
         "bootstrap.servers", args[0],
         "group.id", topic,
         "auto.offset.reset", "earliest",
-        "enable.auto.commit", false, // a record is done when it is paid or moved
-        "max.poll.records", 1), // so that many slow payments do not add up to max.poll.interval.ms
+        "enable.auto.commit", false, // commit only once a payment is processed or forwarded
+        "max.poll.records", 1), // so that a batch of slow payments cannot exceed max.poll.interval.ms
         new ByteArrayDeserializer(), new ByteArrayDeserializer());
     consumer.subscribe(List.of(topic));
     var stopping = stopOnSigterm();
     while (stopping.getCount() > 0) {
       for (var record : consumer.poll(Duration.ofMillis(500))) {
         var headers = record.headers();
-        if (headers.lastHeader("failed-topic") == null) { // else this is a retry
+        if (headers.lastHeader("failed-topic") == null) { // otherwise this is a retry
           set(headers, "failed-topic", topic);
           set(headers, "failed-partition", record.partition());
           set(headers, "failed-offset", record.offset());
         }
-        var before = headers.lastHeader("failed-attempts");
-        var attempt = before == null ? 1 : Integer.parseInt(new String(before.value(), UTF_8)) + 1;
+        var previous = headers.lastHeader("failed-attempts");
+        var attempt = previous == null ? 1 : Integer.parseInt(new String(previous.value(), UTF_8)) + 1;
         try {
           pay(record.key(), record.value(), attempt);
         } catch (RuntimeException error) {
-          var hopeless = error instanceof IllegalArgumentException || attempt == ATTEMPTS;
+          var giveUp = error instanceof IllegalArgumentException || attempt == MAX_ATTEMPTS;
           set(headers, "failed-attempts", attempt);
           set(headers, "failed-error", error.getMessage());
-          var target = topic + (hopeless ? ".dead" : ".retry");
+          var target = topic + (giveUp ? ".dead" : ".retry");
           producer.send(new ProducerRecord<>(target, null, record.key(), record.value(), headers)).get();
         }
         consumer.commitSync();
@@ -77,7 +77,7 @@ class Payments {
     Runtime.getRuntime().addShutdownHook(new Thread(() -> {
       stopping.countDown();
       try {
-        main.join(); // the JVM ends when this hook does
+        main.join(); // the JVM exits when this hook returns
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }

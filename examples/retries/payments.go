@@ -1,4 +1,4 @@
-// Makes the payments of a topic. One that fails goes to TOPIC.retry or TOPIC.dead, and those behind it do not wait.
+// Processes the payments in a topic. A failed payment goes to TOPIC.retry or TOPIC.dead without blocking later ones.
 //
 // usage: payments KAFKA TOPIC
 package main
@@ -18,18 +18,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const attempts = 3
+const maxAttempts = 3
 
-var errHopeless = errors.New("not a payment") // no other attempt can succeed
+var errPermanent = errors.New("not a payment") // not retriable
 
-// pay stands for your work.
+// pay is a placeholder for your business logic.
 func pay(customer, value []byte, attempt int) error {
 	var payment struct{ ID, Fails int }
 	if err := json.Unmarshal(value, &payment); err != nil {
-		return fmt.Errorf("%w: %w", errHopeless, err)
+		return fmt.Errorf("%w: %w", errPermanent, err)
 	}
 	if attempt <= payment.Fails {
-		return errors.New("the bank does not answer")
+		return errors.New("the bank is not responding")
 	}
 	fmt.Println(string(customer), payment.ID)
 	return nil
@@ -42,8 +42,8 @@ func main() {
 		kgo.SeedBrokers(strings.Split(kafka, ",")...),
 		kgo.ConsumerGroup(topic),
 		kgo.ConsumeTopics(topic),
-		kgo.DisableAutoCommit(),    // a record is done when it is paid or moved
-		kgo.BlockRebalanceOnPoll(), // no partition moves to another process while one of its payments is made
+		kgo.DisableAutoCommit(),    // commit only once a payment is processed or forwarded
+		kgo.BlockRebalanceOnPoll(), // no rebalance while a payment is being processed
 	)
 	if err != nil {
 		log.Fatal(err)
@@ -66,7 +66,7 @@ func main() {
 	client.CloseAllowingRebalance()
 }
 
-// handle returns when the payment is made, or the record is safe in another topic, and this is committed.
+// handle processes the payment or forwards it to the retry or dead-letter topic, and then commits its offset.
 func handle(client *kgo.Client, record *kgo.Record, topic string) error {
 	failed := map[string]string{
 		"failed-topic":     topic,
@@ -75,7 +75,7 @@ func handle(client *kgo.Client, record *kgo.Record, topic string) error {
 	}
 	var headers []kgo.RecordHeader
 	for _, header := range record.Headers {
-		if strings.HasPrefix(header.Key, "failed-") { // a retry has the origin among its headers
+		if strings.HasPrefix(header.Key, "failed-") { // a retry already carries its origin
 			failed[header.Key] = string(header.Value)
 		} else {
 			headers = append(headers, header)
@@ -89,7 +89,7 @@ func handle(client *kgo.Client, record *kgo.Record, topic string) error {
 			headers = append(headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 		}
 		to := topic + ".retry"
-		if errors.Is(err, errHopeless) || attempt == attempts {
+		if errors.Is(err, errPermanent) || attempt == maxAttempts {
 			to = topic + ".dead"
 		}
 		moved := &kgo.Record{Topic: to, Key: record.Key, Value: record.Value, Headers: headers}

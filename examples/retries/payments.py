@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the payments of a topic. One that fails goes to TOPIC.retry or TOPIC.dead, and those behind it do not wait.
+"""Processes the payments in a topic. A failed payment goes to TOPIC.retry or TOPIC.dead without blocking later ones.
 
 usage: payments.py KAFKA TOPIC
 """
@@ -10,19 +10,19 @@ import threading
 
 from confluent_kafka import Consumer, KafkaException, Producer
 
-ATTEMPTS = 3
+MAX_ATTEMPTS = 3
 
 
 def pay(customer, value, attempt):
-    """Stands for your work. ValueError means that no other attempt can succeed."""
+    """Placeholder for your business logic. ValueError is not retriable."""
     payment = json.loads(value)
     if attempt <= payment["fails"]:
-        raise RuntimeError("the bank does not answer")
-    print(f"{customer.decode()} {payment['id']}\n", end="", flush=True)  # one write: processes share the output
+        raise RuntimeError("the bank is not responding")
+    print(f"{customer.decode()} {payment['id']}\n", end="", flush=True)  # a single write, since stdout may be shared
 
 
-def move(producer, message, topic, headers):
-    """Returns when the record is safe in the other topic."""
+def forward(producer, message, topic, headers):
+    """Produces the record to `topic` and waits for the acknowledgment."""
     errors = []
     producer.produce(topic, message.value(), message.key(), headers=headers,
                      on_delivery=lambda error, _: errors.append(error))
@@ -36,9 +36,9 @@ def main():
     stopping = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopping.set())
     producer = Producer({"bootstrap.servers": kafka, "linger.ms": 0,
-                         "enable.idempotence": True})  # when an answer is lost, it does not write the record twice
+                         "enable.idempotence": True})  # a retry after a lost response creates no duplicate
     consumer = Consumer({"bootstrap.servers": kafka, "group.id": topic, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False})  # a record is done when it is paid or moved
+                         "enable.auto.commit": False})  # commit only once a payment is processed or forwarded
     consumer.subscribe([topic])
     while not stopping.is_set():
         message = consumer.poll(0.5)
@@ -49,15 +49,15 @@ def main():
         headers = message.headers() or []
         failed = {"failed-topic": topic, "failed-partition": str(message.partition()),
                   "failed-offset": str(message.offset())}
-        failed |= {name: value for name, value in headers if name.startswith("failed-")}  # a retry has the origin
+        failed |= {name: value for name, value in headers if name.startswith("failed-")}  # keep a retry's origin
         attempt = int(failed.get("failed-attempts", 0)) + 1
         try:
             pay(message.key(), message.value(), attempt)
         except Exception as error:
-            hopeless = isinstance(error, ValueError) or attempt == ATTEMPTS
+            give_up = isinstance(error, ValueError) or attempt == MAX_ATTEMPTS
             failed |= {"failed-attempts": str(attempt), "failed-error": str(error)}
-            others = [(name, value) for name, value in headers if name not in failed]
-            move(producer, message, topic + (".dead" if hopeless else ".retry"), others + list(failed.items()))
+            other_headers = [(name, value) for name, value in headers if name not in failed]
+            forward(producer, message, topic + (".dead" if give_up else ".retry"), other_headers + list(failed.items()))
         consumer.commit(message, asynchronous=False)
     consumer.close()
 

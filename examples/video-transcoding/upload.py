@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Stores videos and asks for their transcoding, as a website does when a user uploads one. It does not wait for the result.
+"""Stores videos and enqueues transcoding jobs, as a website would on upload. Does not wait for the result.
 
 usage: upload.py KAFKA FILE...
 
-The store is an S3 bucket called `videos`, at the address and with the keys of the environment (AWS_ENDPOINT_URL, ...).
+The store is an S3 bucket named `videos`. Its endpoint and credentials come from the environment
+(AWS_ENDPOINT_URL, ...).
 """
 import pathlib
 import sys
@@ -13,7 +14,7 @@ import boto3
 from confluent_kafka import KafkaException, Producer
 
 
-def note_failure(error, _):
+def raise_on_error(error, _):
     if error:
         raise KafkaException(error)
 
@@ -25,7 +26,7 @@ def main():
     for file in map(pathlib.Path, files):
         name = f"{uuid.uuid4().hex[:8]}-{file.name}"  # two users may upload a holiday.mp4
         store.upload_file(file, "videos", f"uploads/{name}")
-        producer.produce("uploads", name, on_delivery=note_failure)  # after the video is there: a worker may be quick
+        producer.produce("uploads", name, on_delivery=raise_on_error)  # after the upload, or a worker could miss it
         producer.flush()
         print(name)
 

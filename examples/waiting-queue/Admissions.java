@@ -12,8 +12,8 @@ import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
- * Lets the people of the topic `waiting` into the shop, those of each event in the order in which they came.
- * A record's key is the event, its value the person. Start as many workers as you like.
+ * Admits the people in the topic `waiting` to the shop, in arrival order per event.
+ * The record key is the event, and the value is the person. Start any number of workers.
  *
  * <p>usage: Admissions KAFKA SHOP, for example: Admissions 127.0.0.1:9092 http://127.0.0.1:8080
  */
@@ -23,8 +23,8 @@ class Admissions {
   public static void main(String[] args) throws Exception {
     var consumer = new KafkaShareConsumer<>(Map.of(
         "bootstrap.servers", args[0],
-        "group.id", "admissions", // its settings are in the cluster: see `run`
-        "share.acknowledgement.mode", "explicit"), // only people who are in count as done
+        "group.id", "admissions", // the group's configs are stored in the cluster: see `run`
+        "share.acknowledgement.mode", "explicit"), // accept a record only after admission
         new StringDeserializer(), new StringDeserializer());
     consumer.subscribe(List.of("waiting"));
     stopOnSigterm();
@@ -33,8 +33,8 @@ class Admissions {
         try {
           admit(args[1], person);
           consumer.acknowledge(person, AcknowledgeType.ACCEPT);
-        } catch (IOException e) { // nobody of this event may overtake the person, who comes again in a while
-          System.err.println("the shop does not let " + person.value() + " in, trying again: " + e);
+        } catch (IOException e) { // redelivered after a backoff; later records with this key wait
+          System.err.println("cannot admit " + person.value() + ", retrying: " + e);
           consumer.acknowledge(person, AcknowledgeType.RELEASE);
         }
       }
@@ -42,7 +42,7 @@ class Admissions {
     consumer.close();
   }
 
-  /** The offset is the person's place in the queue. By it the shop knows a person who is sent to it again. */
+  /** The offset is the person's position in the queue. The shop uses it to detect redeliveries. */
   static void admit(String shop, ConsumerRecord<String, String> person) throws IOException, InterruptedException {
     var request = HttpRequest.newBuilder(URI.create(shop)).timeout(Duration.ofSeconds(5))
         .POST(HttpRequest.BodyPublishers.ofString(person.key() + " " + person.offset() + " " + person.value()));
@@ -57,7 +57,7 @@ class Admissions {
     Runtime.getRuntime().addShutdownHook(new Thread(() -> {
       stopping = true;
       try {
-        main.join(); // the JVM ends when this hook does
+        main.join(); // the JVM exits when this hook returns
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }

@@ -5,29 +5,29 @@ import java.util.HashMap;
 import java.util.concurrent.Executors;
 
 /**
- * Stands for the shop. "EVENT PLACE PERSON", sent by POST, lets the person in, unless this place or a later one had its
- * turn. Prints "EVENT PERSON MILLISECONDS" for each person let in, and to standard error who was sent again.
+ * A mock shop. A POST of "EVENT OFFSET PERSON" admits the person, unless the event has already seen this offset or a
+ * later one. Prints "EVENT PERSON MILLISECONDS" for each admission, and reports duplicates on standard error.
  *
  * <p>usage: Shop PORT
  */
 class Shop {
   public static void main(String[] args) throws Exception {
-    var lastPlaces = new HashMap<String, Long>(); // a real shop keeps them in its database
+    var lastOffsets = new HashMap<String, Long>(); // a real shop keeps them in its database
     var server = HttpServer.create(new InetSocketAddress("127.0.0.1", Integer.parseInt(args[0])), 0);
     server.createContext("/", exchange -> {
-      var words = new String(exchange.getRequestBody().readAllBytes()).split(" ");
-      var event = words[0];
-      var place = Long.parseLong(words[1]);
-      synchronized (lastPlaces) {
-        if (place > lastPlaces.getOrDefault(event, -1L)) {
-          lastPlaces.put(event, place);
-          System.out.println(event + " " + words[2] + " " + System.currentTimeMillis());
+      var fields = new String(exchange.getRequestBody().readAllBytes()).split(" ");
+      var event = fields[0];
+      var offset = Long.parseLong(fields[1]);
+      synchronized (lastOffsets) {
+        if (offset > lastOffsets.getOrDefault(event, -1L)) {
+          lastOffsets.put(event, offset);
+          System.out.println(event + " " + fields[2] + " " + System.currentTimeMillis());
         } else {
-          System.err.println(event + " " + words[2]);
+          System.err.println(event + " " + fields[2]);
         }
       }
       try {
-        Thread.sleep(2); // a real shop has more to do
+        Thread.sleep(2); // simulates processing time
       } catch (InterruptedException e) {
         throw new InterruptedIOException();
       }

@@ -1,8 +1,8 @@
-// Submits programs and waits for their verdicts, as the server of a website does for its users.
+// Submits programs and waits for their verdicts, as a web server would on behalf of its users.
 //
 // usage: submit KAFKA PARTITION FILE...
 //
-// Verdicts come back in PARTITION of the topic `verdicts`. Give each running server its own.
+// Verdicts arrive in PARTITION of the topic `verdicts`. Give each running server its own partition.
 package main
 
 import (
@@ -25,7 +25,7 @@ func main() {
 	partition, err := strconv.Atoi(os.Args[2])
 	check(err)
 
-	// The verdicts that matter come after the present end, which must be known before anything is submitted.
+	// Fetch the end offset before submitting anything: all of our verdicts will be appended after it.
 	client, err := kgo.NewClient(kgo.SeedBrokers(os.Args[1]))
 	check(err)
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, "verdicts")
@@ -37,25 +37,25 @@ func main() {
 	client.AddConsumePartitions(map[string]map[int32]kgo.Offset{"verdicts": {int32(partition): kgo.NewOffset().At(end.Offset)}})
 
 	started := time.Now()
-	waiting := map[string]string{}
+	pending := map[string]string{}
 	for _, file := range os.Args[3:] {
 		program, err := os.ReadFile(file)
 		check(err)
 		id := rand.Text()
-		waiting[id] = filepath.Base(file)
+		pending[id] = filepath.Base(file)
 		client.Produce(ctx, &kgo.Record{
 			Topic: "submissions", Key: []byte(id), Value: program,
 			Headers: []kgo.RecordHeader{{Key: "reply-to", Value: []byte(os.Args[2])}},
 		}, func(_ *kgo.Record, err error) { check(err) })
 	}
-	for len(waiting) > 0 {
+	for len(pending) > 0 {
 		fetches := client.PollFetches(ctx)
 		check(fetches.Err())
 		fetches.EachRecord(func(verdict *kgo.Record) {
 			id := string(verdict.Key)
-			if name, mine := waiting[id]; mine { // else it came twice
+			if name, ok := pending[id]; ok { // otherwise it is a duplicate
 				fmt.Printf("%s: %s after %d ms\n", name, verdict.Value, time.Since(started).Milliseconds())
-				delete(waiting, id)
+				delete(pending, id)
 			}
 		})
 	}

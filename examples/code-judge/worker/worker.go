@@ -1,6 +1,6 @@
-// Judges submissions, one after the other. Start as many workers as you like, and restart those that crash.
+// Judges submissions one at a time. Start any number of workers, and restart those that crash.
 //
-// usage: worker KAFKA NAME      a restarted worker must have the same name again
+// usage: worker KAFKA NAME      a restarted worker must reuse its name
 package main
 
 import (
@@ -26,8 +26,8 @@ const (
 	group     = "judges"
 	maxTries  = 3
 	cpuLimit  = "--cpu=1:2"      // seconds until SIGXCPU, and until SIGKILL
-	timeLimit = 10 * time.Second // for programs that sleep; long, because a busy machine slows the others
-	maxOutput = 64 << 10         // bytes; a program can print gigabytes in its second
+	timeLimit = 10 * time.Second // wall-clock limit for programs that sleep; generous, to allow for a busy machine
+	maxOutput = 64 << 10         // bytes; a program can print gigabytes within its CPU limit
 )
 
 func main() {
@@ -36,13 +36,13 @@ func main() {
 		kgo.SeedBrokers(os.Args[1]),
 		kgo.ConsumerGroup(group),
 		kgo.ConsumeTopics("submissions"),
-		kgo.InstanceID(os.Args[2]),                     // after a crash, it gets its partitions back at once
-		kgo.Balancers(kgo.RangeBalancer()),             // its plan is the same after a crash: nothing moves
-		kgo.SessionTimeout(10*time.Second),             // a worker that does not come back is replaced then
-		kgo.HeartbeatInterval(time.Second),             // by heartbeats, the others learn of a new worker
-		kgo.DisableAutoCommit(),                        // a submission is committed when its verdict is written
-		kgo.BlockRebalanceOnPoll(),                     // no partition moves while one of its submissions is judged
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), // the submitter has chosen the partition of its verdicts
+		kgo.InstanceID(os.Args[2]),                     // static membership: regain the partitions right after a crash
+		kgo.Balancers(kgo.RangeBalancer()),             // deterministic, so no partitions move after a crash
+		kgo.SessionTimeout(10*time.Second),             // a worker that stays down this long is removed from the group
+		kgo.HeartbeatInterval(time.Second),             // members learn of a rebalance through heartbeats
+		kgo.DisableAutoCommit(),                        // commit only after the verdict has been produced
+		kgo.BlockRebalanceOnPoll(),                     // no rebalance while a submission is being judged
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), // the submitter chooses the verdict's partition
 	)
 	check(err)
 	defer client.CloseAllowingRebalance()
@@ -59,22 +59,22 @@ func main() {
 
 func handle(client *kgo.Client, submission *kgo.Record) {
 	ctx := context.Background()
-	var answers []*kgo.Record
+	var records []*kgo.Record
 	var verdict string
-	if tries := begin(ctx, client, submission); tries <= maxTries {
+	if tries := recordAttempt(ctx, client, submission); tries <= maxTries {
 		verdict = judge(submission.Value)
 	} else {
-		verdict = fmt.Sprintf("given up, because %d workers crashed", maxTries)
-		answers = append(answers, deadLetter(submission, verdict))
+		verdict = fmt.Sprintf("gave up after %d workers crashed", maxTries)
+		records = append(records, deadLetter(submission, verdict))
 	}
-	answers = append(answers, &kgo.Record{Topic: "verdicts", Partition: replyTo(submission), Key: submission.Key, Value: []byte(verdict)})
-	check(client.ProduceSync(ctx, answers...).FirstErr())
+	records = append(records, &kgo.Record{Topic: "verdicts", Partition: replyTo(submission), Key: submission.Key, Value: []byte(verdict)})
+	check(client.ProduceSync(ctx, records...).FirstErr())
 	check(client.CommitRecords(ctx, submission))
 }
 
-// begin returns how many workers have begun this submission, this one included. The number is kept where it survives them:
-// in the text that a group may store with a committed offset.
-func begin(ctx context.Context, client *kgo.Client, submission *kgo.Record) int {
+// recordAttempt returns the number of attempts at this submission, including this one. The count is stored in the
+// committed offset's metadata, so it survives worker crashes.
+func recordAttempt(ctx context.Context, client *kgo.Client, submission *kgo.Record) int {
 	committed, err := kadm.NewClient(client).FetchOffsets(ctx, group)
 	check(err)
 	tries := 1
@@ -82,47 +82,47 @@ func begin(ctx context.Context, client *kgo.Client, submission *kgo.Record) int 
 		before, _ := strconv.Atoi(last.Metadata)
 		tries += before
 	}
-	note := strconv.Itoa(tries)
+	metadata := strconv.Itoa(tries)
 	check(client.CommitRecords(kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
 		partition := &request.Topics[0].Partitions[0]
-		partition.Offset, partition.Metadata = submission.Offset, &note // still to be done
+		partition.Offset, partition.Metadata = submission.Offset, &metadata // not processed yet
 		return nil
 	}), submission))
 	return tries
 }
 
-// judge runs a program that must add the numbers of its input.
+// judge runs a program that must print the sum of the numbers in its input.
 func judge(program []byte) string {
 	ctx, cancel := context.WithTimeout(context.Background(), timeLimit)
 	defer cancel()
 	command := exec.CommandContext(ctx, "prlimit", cpuLimit, "python3", "-c", string(program))
 	command.Stdin = strings.NewReader("2 3\n")
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGKILL) } // with all its children
-	command.WaitDelay = time.Second                                                              // if one has escaped and holds the output open
-	var printed output
-	command.Stdout = &printed
+	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGKILL) } // including its children
+	command.WaitDelay = time.Second                                                              // in case an escaped child holds stdout open
+	var stdout output
+	command.Stdout = &stdout
 	err := command.Run()
-	var failed *exec.ExitError
+	var exitErr *exec.ExitError
 	switch {
-	case ctx.Err() != nil || errors.As(err, &failed) && failed.Sys().(syscall.WaitStatus).Signal() == syscall.SIGXCPU:
+	case ctx.Err() != nil || errors.As(err, &exitErr) && exitErr.Sys().(syscall.WaitStatus).Signal() == syscall.SIGXCPU:
 		return "time limit exceeded"
-	case failed != nil:
+	case exitErr != nil:
 		return "runtime error"
 	case err != nil:
-		log.Fatal(err) // the judge's own fault, such as a missing interpreter
-	case string(bytes.TrimSpace(printed)) != "5":
+		log.Fatal(err) // an error in the judge itself, such as a missing interpreter
+	case string(bytes.TrimSpace(stdout)) != "5":
 		return "wrong answer"
 	}
 	return "accepted"
 }
 
-// output keeps the beginning of what a program prints.
+// output keeps the first maxOutput bytes that a program prints.
 type output []byte
 
-func (kept *output) Write(printed []byte) (int, error) {
-	*kept = append(*kept, printed[:min(len(printed), maxOutput-len(*kept))]...)
-	return len(printed), nil
+func (out *output) Write(stdout []byte) (int, error) {
+	*out = append(*out, stdout[:min(len(stdout), maxOutput-len(*out))]...)
+	return len(stdout), nil
 }
 
 func replyTo(submission *kgo.Record) int32 {
@@ -145,6 +145,6 @@ func deadLetter(submission *kgo.Record, reason string) *kgo.Record {
 
 func check(err error) {
 	if err != nil {
-		log.Fatal(err) // whoever restarts the worker sees it
+		log.Fatal(err) // the supervisor restarts the worker
 	}
 }
