@@ -3,7 +3,7 @@ rule_files: [moldau.rules.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: a cluster that is well, also while a node is restarted, wakes nobody
+  - name: a healthy cluster fires no alerts, even during a node restart
     interval: 1m
     input_series:
       - {series: 'up{job="moldau", instance="a"}', values: '1x30'}
@@ -25,7 +25,7 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{}', value: 0}]
 
-  - name: a broker is lost for good
+  - name: a broker is permanently lost
     interval: 1m
     input_series:
       - {series: 'up{job="moldau", instance="a"}', values: '1x30'}
@@ -38,10 +38,10 @@ tests:
         exp_alerts:
           - exp_labels: {job: moldau, severity: warning}
             exp_annotations:
-              summary: "Brokers of moldau that do not serve: 1. Another loss may stop clients"
+              summary: "Fenced brokers in moldau: 1. Another failure may block clients"
               runbook_url: https://moldau.example/docs/bad-days/README.md
       - {alertname: MoldauDown, eval_time: 30m, exp_alerts: []}
-      - {alertname: MoldauReplicasBehind, eval_time: 30m, exp_alerts: []}  # it says the same
+      - {alertname: MoldauReplicasBehind, eval_time: 30m, exp_alerts: []}  # redundant with MoldauBrokerDown
 
   - name: a lost node is unregistered as a broker, but is still a voter
     interval: 1m
@@ -56,7 +56,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: moldau, severity: warning}
             exp_annotations:
-              summary: "Missing voters in the metadata quorum of moldau: 1. Another loss may stop the cluster"
+              summary: "Missing voters in the metadata quorum of moldau: 1. Another failure may make the cluster unavailable"
               runbook_url: https://moldau.example/docs/bad-days/node-down.md
 
   - name: a majority of the controllers is lost
@@ -69,7 +69,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: moldau, severity: critical}
             exp_annotations:
-              summary: "moldau has no active controller: no leader is elected, and no topic created"
+              summary: "moldau has no active controller: leader elections and topic creation are blocked"
               runbook_url: https://moldau.example/docs/bad-days/no-controller.md
 
   - name: a consumer has stopped
@@ -84,10 +84,10 @@ tests:
         exp_alerts:
           - exp_labels: {job: moldau, group: billing, topic: orders, severity: warning}
             exp_annotations:
-              summary: "Group billing has left records of orders unread for 22m 0s"
+              summary: "Group billing is lagging on topic orders by 22m 0s"
               runbook_url: https://moldau.example/docs/bad-days/group-behind.md
 
-  - name: a disk fills up, and another has been nearly full for long
+  - name: a disk that is filling up alerts, but a nearly full disk with stable usage does not
     interval: 1m
     input_series:
       - {series: 'moldau_log_directory_free_bytes{job="moldau", directory="/fills"}', values: '120-1x60'}

@@ -1,18 +1,18 @@
-# Alerts for Moldau. Each needs somebody to act; its runbook_url says how.
+# Alerts for Moldau. Every alert is actionable; its runbook_url explains what to do.
 #
-# A Prometheus job is one cluster, and its name begins with "moldau". The pages are in docs/ of Moldau's sources: replace
-# https://moldau.example/docs by where your team reads them.
+# Each cluster is one Prometheus job whose name starts with "moldau". The runbooks are in docs/ in Moldau's source tree:
+# replace https://moldau.example/docs with the URL where your team hosts them.
 groups:
   - name: moldau
     rules:
-      # ---- at once, also at night: clients fail
+      # ---- page immediately: clients are failing
 
       - alert: MoldauDown
         expr: sum by (job) (up{job=~"moldau.*"}) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No node of {{ $labels.job }} answers
+          summary: All nodes of {{ $labels.job }} are unreachable
           runbook_url: https://moldau.example/docs/bad-days/README.md
 
       - alert: MoldauNoController
@@ -20,7 +20,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no active controller: no leader is elected, and no topic created"
+          summary: "{{ $labels.job }} has no active controller: leader elections and topic creation are blocked"
           runbook_url: https://moldau.example/docs/bad-days/no-controller.md
 
       - alert: MoldauNoLeader
@@ -28,7 +28,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions of {{ $labels.job }} without a leader: {{ $value }}. Nobody can read or write them"
+          summary: "Offline partitions in {{ $labels.job }}: {{ $value }}. They have no leader and cannot be read or written"
           runbook_url: https://moldau.example/docs/bad-days/no-leader.md
 
       - alert: MoldauProducersRefused
@@ -36,7 +36,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions of {{ $labels.job }} that refuse acks=all: {{ $value }}. Too few replicas are in sync"
+          summary: "Partitions under min ISR in {{ $labels.job }}: {{ $value }}. Writes with acks=all fail with NOT_ENOUGH_REPLICAS"
           runbook_url: https://moldau.example/docs/bad-days/producers-refused.md
 
       - alert: MoldauDiskAlmostFull
@@ -46,17 +46,17 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.directory }} of {{ $labels.instance }} will be full within four hours"
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within four hours"
           runbook_url: https://moldau.example/docs/bad-days/disk.md
 
-      # ---- today: clients go on, but something was lost that protects them
+      # ---- handle the same day: clients still work, but with less redundancy or headroom
 
       - alert: MoldauBrokerDown
         expr: max by (job) (moldau_fenced_brokers) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Brokers of {{ $labels.job }} that do not serve: {{ $value }}. Another loss may stop clients"
+          summary: "Fenced brokers in {{ $labels.job }}: {{ $value }}. Another failure may block clients"
           runbook_url: https://moldau.example/docs/bad-days/README.md
 
       - alert: MoldauVoterMissing
@@ -64,7 +64,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Missing voters in the metadata quorum of {{ $labels.job }}: {{ $value }}. Another loss may stop the cluster"
+          summary: "Missing voters in the metadata quorum of {{ $labels.job }}: {{ $value }}. Another failure may make the cluster unavailable"
           runbook_url: https://moldau.example/docs/bad-days/node-down.md
 
       - alert: MoldauReplicasBehind
@@ -74,14 +74,14 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Partitions of {{ $labels.job }} that lack a replica, although all brokers serve: {{ $value }}"
+          summary: "Under-replicated partitions in {{ $labels.job }} while all brokers are up: {{ $value }}"
           runbook_url: https://moldau.example/docs/bad-days/replicas-behind.md
 
       - alert: MoldauDiskFailed
         expr: moldau_offline_log_directories > 0
         labels: {severity: warning}
         annotations:
-          summary: "Log directories of {{ $labels.instance }} that have failed: {{ $value }}"
+          summary: "Offline log directories on {{ $labels.instance }}: {{ $value }}"
           runbook_url: https://moldau.example/docs/bad-days/disk.md#the-disk-has-failed
 
       - alert: MoldauRecordsDamaged
@@ -89,15 +89,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Partitions of {{ $labels.instance }} with damaged records that no replica could mend: {{ $value }}"
-          runbook_url: https://moldau.example/docs/operations.md#records-are-damaged
+          summary: "Partitions on {{ $labels.instance }} with corrupt records that could not be repaired from another replica: {{ $value }}"
+          runbook_url: https://moldau.example/docs/operations.md#records-are-corrupt
 
       - alert: MoldauCompactionStopped
         expr: moldau_cleaner_uncleanable_partitions > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Compacted partitions of {{ $labels.instance }} that grow without end: {{ $value }}"
+          summary: "Uncleanable partitions on {{ $labels.instance }}: {{ $value }}. Their logs grow without bound"
           runbook_url: https://moldau.example/docs/operations.md#a-compacted-log-grows
 
       - alert: MoldauMemoryLow
@@ -113,7 +113,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} has jumped ahead, so nothing is deleted by age"
+          summary: "The clock on {{ $labels.instance }} has jumped ahead, so time-based retention is ignoring the jump"
           runbook_url: https://moldau.example/docs/operations.md#the-clock-has-jumped
 
       - alert: MoldauGroupBehind
@@ -121,12 +121,12 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} has left records of {{ $labels.topic }} unread for {{ $value | humanizeDuration }}"
+          summary: "Group {{ $labels.group }} is lagging on topic {{ $labels.topic }} by {{ $value | humanizeDuration }}"
           runbook_url: https://moldau.example/docs/bad-days/group-behind.md
 
       - alert: MoldauCertificateExpires
         expr: moldau_certificate_expiry_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of listener {{ $labels.listener }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: https://moldau.example/docs/security.md#tls
