@@ -1,11 +1,11 @@
 image:
   repository: moldau
-  tag: ""  # the chart's appVersion
+  tag: ""  # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# All nodes are equal brokers. The first of them are controllers too: their number cannot change later, and three
-# survive the loss of any one.
+# Every node is a broker. The first `controllers` nodes are also controllers; that number cannot be changed later. Three
+# controllers tolerate the loss of any one.
 nodes: 3
 controllers: 3
 
@@ -13,21 +13,22 @@ storage:
   size: 20Gi
   className: ""
 
-# Further lines of server.properties, such as: num.partitions: 6
-# The console serves only `kubectl port-forward`. To show it to other pods, of a cluster without tls:
+# Additional server.properties entries, such as: num.partitions: 6
+# By default, the console is reachable only through `kubectl port-forward`. To expose it to other pods in a cluster
+# without TLS:
 #   moldau.console.remote.access: read-only
 #   moldau.http.allowed.hosts: moldau.example.com
 properties: {}
 
-# Encrypts all connections. The Secret holds ca.crt, and tls-combined.pem with the nodes' private key and certificate,
-# which must be good for servers and clients, and for the names *.SERVICE-nodes.NAMESPACE.svc.cluster.local and
-# SERVICE.NAMESPACE (helm shows the service's name). cert-manager makes such a Secret with
-# additionalOutputFormats: [{type: CombinedPEM}].
+# Encrypts all connections. The Secret holds ca.crt, and tls-combined.pem with the nodes' private key and certificate.
+# The certificate must be valid for both server and client authentication, and for the names
+# *.SERVICE-nodes.NAMESPACE.svc.cluster.local and SERVICE.NAMESPACE (helm prints the service name). cert-manager creates
+# such a Secret with additionalOutputFormats: [{type: CombinedPEM}].
 tls:
   secretName: ""
 
-# Lets only clients in that log in. The Secret holds the password of the user `admin`, who adds others with
-# `moldau user add`. Needs tls.
+# Requires clients to authenticate with SASL. The Secret holds the password of the user `admin`, who can add other users
+# with `moldau user add`. Requires tls.
 login:
   secretName: ""
 
@@ -35,7 +36,7 @@ clusterDomain: cluster.local
 resources: {}
 nodeSelector: {}
 tolerations: []
-affinity: {}  # by default, nodes prefer different machines
+affinity: {}  # defaults to a soft anti-affinity that spreads the pods across hosts
 
 # For the Prometheus operator
 serviceMonitor:

@@ -1,5 +1,5 @@
 {{- if and .Values.login.secretName (not .Values.tls.secretName) }}
-{{- fail "login.secretName needs tls.secretName: passwords must not travel in plain text" }}
+{{- fail "login.secretName requires tls.secretName: passwords must not be sent in plain text" }}
 {{- end }}
 {{- if gt (int .Values.controllers) (int .Values.nodes) }}
 {{- fail "there are more controllers than nodes" }}
@@ -15,7 +15,7 @@ metadata:
   name: {{ include "moldau.name" . }}
   labels: {{- include "moldau.labels" . | nindent 4 }}
 data:
-  # The StatefulSet adds what differs between nodes.
+  # The StatefulSet adds the per-node settings.
   server.properties: |
     process.roles=broker,controller
     controller.listener.names=CONTROLLER

@@ -6,9 +6,9 @@ metadata:
 spec:
   serviceName: {{ include "moldau.name" . }}-nodes
   replicas: {{ .Values.nodes }}
-  # A new cluster needs most of its controllers at once.
+  # A new cluster needs a majority of its controllers running at the same time.
   podManagementPolicy: Parallel
-  # So that followers catch up before the next node restarts.
+  # Gives followers time to catch up before the next node restarts.
   minReadySeconds: 20
   selector:
     matchLabels: {{- include "moldau.selector" . | nindent 6 }}

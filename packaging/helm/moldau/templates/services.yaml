@@ -1,4 +1,4 @@
-# Where clients connect first.
+# The bootstrap service for clients.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,7 +10,8 @@ spec:
     - {name: clients, port: 9092, targetPort: clients}
     - {name: http, port: 9644, targetPort: http}
 ---
-# Gives each node its name, also before it is ready: nodes find each other by these names while they start.
+# Headless service. It publishes each pod's DNS name before the pod is ready, because nodes need these names to find
+# each other during startup.
 apiVersion: v1
 kind: Service
 metadata:
