@@ -13,7 +13,7 @@ import sys
 from dataclasses import dataclass, field
 
 TYPES = {"boolean": 1, "string": 2, "int": 3, "short": 4, "long": 5, "double": 6, "list": 7, "class": 8, "password": 9}
-SUPPORT_LEVELS = ("effective", "none", "refused", "classes")
+SUPPORT_LEVELS = ("effective", "none", "rejected", "classes")
 UPDATES = {"read-only": "read_only", "per-broker": "per_broker", "cluster-wide": "cluster_wide"}
 TABLES = ("broker", "broker_dynamic", "moldau", "topic", "group", "client_metrics", "user_client_quota", "ip_quota")
 WITH_UPDATE = ("broker", "broker_dynamic", "moldau")
@@ -113,7 +113,7 @@ def string_array(arrays, strings):
 
 
 def allowed_cpp(arrays, allowed, where):
-    special = {"any": "any", "text": "non_empty_text", "present": "non_null", "voters": "quorum_voters",
+    special = {"any": "any", "text": "non_empty_string", "present": "non_null", "voters": "quorum_voters",
                "bootstrap-servers": "bootstrap_servers", "throttled-replicas": "throttled_replicas",
                "offset-reset": "offset_reset"}
     if allowed in special:
@@ -123,10 +123,10 @@ def allowed_cpp(arrays, allowed, where):
         if m[2]:
             parts.append(f".maximum = {float(m[2])!r}")
         if m[3]:
-            parts.append(f".also = {m[3]}")
+            parts.append(f".sentinel = {m[3]}")
         return "{" + ", ".join(parts) + "}"
     if m := re.fullmatch(r"(i?)\{(.+)\}", allowed):
-        kind = "one_of_in_any_case" if m[1] else "one_of"
+        kind = "one_of_ignore_case" if m[1] else "one_of"
         return f"{{.kind = Allowed::Kind::{kind}, .choices = {string_array(arrays, m[2].split('|'))}}}"
     if m := re.fullmatch(r"\[(.+)\](\+?)(\??)", allowed):
         choices = [] if m[1] == "any" else m[1].split("|")
@@ -151,7 +151,7 @@ def write_tables(schema_dir, header):
                 f"    {{.name = {cpp_string(k.name)}, .type = ConfigType::{k.type}_, .default_value = {default}, "
                 f".required = {str(k.required).lower()}, .allowed = {allowed_cpp(arrays, k.allowed, k.name)}, "
                 f".importance = Importance::{k.importance}, .update_mode = UpdateMode::{UPDATES[k.update]}, "
-                f".standing = Standing::{support}, .internal = {str(k.internal).lower()}, "
+                f".support = Support::{support}, .internal = {str(k.internal).lower()}, "
                 f".synonyms = {string_array(arrays, k.synonyms)}, .broker_keys = {broker}, .description = {cpp_string(k.description)}}},")
         tables.append(f"inline constexpr ConfigKey {table}_table[] = {{\n" + "\n".join(rows) + "\n};\n")
     removed = "\n".join(f"    {{{cpp_string(n)}, {str(s == 'authorizer').lower()}, {cpp_string(t)}}},"
@@ -183,7 +183,7 @@ def describe_allowed(key):
             "throttled-replicas": "PARTITION:BROKER,… or *", "offset-reset": "latest, earliest, by_duration:PnDTnHnMn.nS"}[a]
 
 
-SUPPORT_LABELS = {"effective": "effective", "none": "ignored", "refused": "default only",
+SUPPORT_LABELS = {"effective": "effective", "none": "ignored", "rejected": "default only",
                   "classes": "[built-in classes](#java-classes)"}
 SECTIONS = (
     ("moldau", "Moldau-specific keys", "Apache Kafka ignores these keys, so both can use the same file."),

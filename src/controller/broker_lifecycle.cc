@@ -110,7 +110,7 @@ ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const Bro
   }
   sessions_.heartbeat(broker->id, context.now_ms, Offset(request.current_metadata_offset));
   broken_links_.report(current, broker->id, request.unreachable_brokers, context.now_ms);
-  if (broker->fenced) outcome.response.cut_off_from = peers_blocking_unfence(*broker, context.now_ms);
+  if (broker->fenced) outcome.response.isolated_from = peers_blocking_unfence(*broker, context.now_ms);
   // A broker's epoch is the offset of its registration record.
   outcome.response.is_caught_up = request.current_metadata_offset >= broker->epoch;
   outcome.response.is_fenced = broker->fenced;
@@ -138,7 +138,7 @@ ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const Bro
       sessions_.set_shutdown_offset(broker->id, context.next_offset + static_cast<int64_t>(outcome.records.size()) - 1);
     }
   } else if (broker->fenced && !request.want_fence && outcome.response.is_caught_up && has_seen_fencing &&
-             outcome.response.cut_off_from.empty()) {
+             outcome.response.isolated_from.empty()) {
     add_unfencing(*broker, outcome.records);
     outcome.response.is_fenced = false;
   } else if (!broker->fenced && request.want_fence) {

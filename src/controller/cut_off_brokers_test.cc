@@ -36,7 +36,7 @@ struct IsolatedBrokers : ::testing::Test {
         request.broker_epoch = world.image().find_broker(id)->epoch;
         request.current_metadata_offset = world.end().value() - 1;
         request.unreachable_brokers = unreachable[id];
-        isolated_from[id] = world.send(request).response.cut_off_from;
+        isolated_from[id] = world.send(request).response.isolated_from;
       }
       const auto outcome = world.controller().fence_one_isolated_broker(world.now_ms);
       world.append(outcome.records);

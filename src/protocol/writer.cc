@@ -86,14 +86,14 @@ void Writer::nullable_string(const std::optional<std::string>& text, bool compac
   }
 }
 
-void Writer::explanation(std::string_view text, bool compact) {
+void Writer::truncated_string(std::string_view text, bool compact) {
   constexpr size_t max_bytes = 10'000;
   if (text.size() <= max_bytes || MOLDAU_MUTANT("long-string-asserted")) return string(text, compact);
   string(std::string(text.substr(0, max_bytes)) + "...", compact);
 }
 
-void Writer::nullable_explanation(const std::optional<std::string>& text, bool compact, bool nullable) {
-  if (text) return explanation(*text, compact);
+void Writer::nullable_truncated_string(const std::optional<std::string>& text, bool compact, bool nullable) {
+  if (text) return truncated_string(*text, compact);
   nullable_string(text, compact, nullable);
 }
 

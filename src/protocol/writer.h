@@ -54,8 +54,8 @@ class Writer {
   void string(std::string_view text, bool compact);
   void nullable_string(const std::optional<std::string>& text, bool compact, bool nullable);
   // For human-readable text, such as an error message: truncates an oversized string instead of failing.
-  void explanation(std::string_view text, bool compact);
-  void nullable_explanation(const std::optional<std::string>& text, bool compact, bool nullable);
+  void truncated_string(std::string_view text, bool compact);
+  void nullable_truncated_string(const std::optional<std::string>& text, bool compact, bool nullable);
   void bytes(ByteView data, bool compact);
   void nullable_bytes(const std::optional<Bytes>& data, bool compact, bool nullable);
   void records(const Records& records, bool compact, bool nullable);

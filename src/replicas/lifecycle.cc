@@ -77,7 +77,7 @@ task<BrokerHeartbeatResponse> Lifecycle::send(BrokerHeartbeatRequest request) {
 
 task<void> Lifecycle::send_periodic_heartbeat() {
   const BrokerHeartbeatResponse response = co_await send(heartbeat());
-  isolated_from_ = response.cut_off_from;
+  isolated_from_ = response.isolated_from;
   if (std::exchange(last_error_, response.error_code) == response.error_code) co_return;
   if (response.error_code == ErrorCode::stale_broker_epoch)
     log_error(

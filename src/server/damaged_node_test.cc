@@ -110,9 +110,9 @@ void expect_last_to_stop_repaired(const std::function<void(Volume&)>& corrupt) {
             copy_of(world.cluster.machine(2).disk).at(world.segment));
 }
 
-TEST(DamagedNode, last_broker_to_stop_does_not_lead_with_truncated_segment) { expect_last_to_stop_repaired(halve); }
+TEST(CorruptNode, last_broker_to_stop_does_not_lead_with_truncated_segment) { expect_last_to_stop_repaired(halve); }
 
-TEST(DamagedNode, withdrawn_replica_is_sealed_as_intact_before_rejoining_isr) {
+TEST(CorruptNode, withdrawn_replica_is_sealed_as_intact_before_rejoining_isr) {
   ThreeNodeWorld world(TestCluster::Controllers::one);
   world.stop({1, 2, 3});
   world.change(3, halve);
@@ -124,12 +124,12 @@ TEST(DamagedNode, withdrawn_replica_is_sealed_as_intact_before_rejoining_isr) {
   EXPECT_FALSE(seal.value().find("orders", 0)->log.corruption.is_corrupt());
 }
 
-TEST(DamagedNode, last_broker_to_stop_does_not_lead_without_partition_directory) {
+TEST(CorruptNode, last_broker_to_stop_does_not_lead_without_partition_directory) {
   expect_last_to_stop_repaired(
       [](Volume& volume) { std::erase_if(volume, [](const auto& file) { return file.first.contains("orders-0"); }); });
 }
 
-TEST(DamagedNode, followers_keep_committed_records_that_leader_silently_lost) {
+TEST(CorruptNode, followers_keep_committed_records_that_leader_silently_lost) {
   ThreeNodeWorld world(TestCluster::Controllers::one);
   world.stop({1, 2, 3});
   world.change(3, [](Volume& volume) {
@@ -149,7 +149,7 @@ TEST(DamagedNode, followers_keep_committed_records_that_leader_silently_lost) {
   world.expect_no_data_loss(3);
 }
 
-TEST(DamagedNode, cluster_recovers_when_two_of_three_crashed_nodes_restart) {
+TEST(CorruptNode, cluster_recovers_when_two_of_three_crashed_nodes_restart) {
   for (const int absent : {1, 2, 3}) {
     ThreeNodeWorld world(TestCluster::Controllers::every_broker);
     for (const int id : {1, 2, 3}) world.cluster.kill(id);
@@ -159,7 +159,7 @@ TEST(DamagedNode, cluster_recovers_when_two_of_three_crashed_nodes_restart) {
   }
 }
 
-TEST(DamagedNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
+TEST(CorruptNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
   ThreeNodeWorld world(TestCluster::Controllers::one,
                        {{"cleanup.policy", "compact"}, {"segment.ms", "100"}, {"min.compaction.lag.ms", "3600000"}});
   world.cluster.run_client([](Cluster& client) -> task<void> {
@@ -188,7 +188,7 @@ TEST(DamagedNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
   EXPECT_EQ(records_of(3), records_of(1));
 }
 
-TEST(DamagedNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_start) {
+TEST(CorruptNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_start) {
   ThreeNodeWorld world(TestCluster::Controllers::one, {{"cleanup.policy", "compact"},
                                                        {"delete.retention.ms", "1000"},
                                                        {"segment.ms", "100"},
@@ -220,7 +220,7 @@ TEST(DamagedNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_
   EXPECT_FALSE(has_deleted_value(3));
 }
 
-TEST(DamagedNode, an_unclean_election_revives_a_partition_whose_only_replica_was_lost) {
+TEST(CorruptNode, an_unclean_election_revives_a_partition_whose_only_replica_was_lost) {
   TestCluster cluster(1);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([](Cluster& client) { return make_topic(client, 1); });
@@ -238,7 +238,7 @@ TEST(DamagedNode, an_unclean_election_revives_a_partition_whose_only_replica_was
   EXPECT_EQ(sent.acknowledged.size(), 1U);
 }
 
-TEST(DamagedNode, volume_from_another_installation_is_rejected) {
+TEST(CorruptNode, volume_from_another_installation_is_rejected) {
   ThreeNodeWorld earlier(TestCluster::Controllers::every_broker, {}, 2);
   earlier.stop({3});
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
@@ -251,7 +251,7 @@ TEST(DamagedNode, volume_from_another_installation_is_rejected) {
   world.expect_no_data_loss(2);
 }
 
-TEST(DamagedNode, rolled_back_voter_does_not_elect_lagging_voter) {
+TEST(CorruptNode, rolled_back_voter_does_not_elect_lagging_voter) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   world.stop({1});
   const Volume older = copy_of(world.cluster.machine(3).disk);
@@ -269,7 +269,7 @@ TEST(DamagedNode, rolled_back_voter_does_not_elect_lagging_voter) {
   });
 }
 
-TEST(DamagedNode, final_seal_covers_shutdown_producer_snapshot) {
+TEST(CorruptNode, final_seal_covers_shutdown_producer_snapshot) {
   ThreeNodeWorld world(TestCluster::Controllers::one);
   world.stop({3});
   const Volume volume = copy_of(world.cluster.machine(3).disk);
@@ -278,7 +278,7 @@ TEST(DamagedNode, final_seal_covers_shutdown_producer_snapshot) {
             (storage::SnapshotDigest{Offset(10), crc32c(volume.at("/data/orders-0/00000000000000000010.snapshot"))}));
 }
 
-TEST(DamagedNode, controller_with_slow_disk_resigns_and_reports_it) {
+TEST(CorruptNode, controller_with_slow_disk_resigns_and_reports_it) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   const int slow = world.active_controller();
   world.cluster.machine(slow).disk_faults.sync_us = 2'500'000;
@@ -292,7 +292,7 @@ TEST(DamagedNode, controller_with_slow_disk_resigns_and_reports_it) {
   EXPECT_TRUE(successor > 0 && successor != slow) << successor;
 }
 
-TEST(DamagedNode, wiped_voter_that_reaches_only_itself_does_not_create_new_cluster) {
+TEST(CorruptNode, wiped_voter_that_reaches_only_itself_does_not_create_new_cluster) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   const auto host = [&](int id) { return world.cluster.machine(id).host; };
   world.cluster.kill(1);
@@ -305,7 +305,7 @@ TEST(DamagedNode, wiped_voter_that_reaches_only_itself_does_not_create_new_clust
   world.expect_no_data_loss(3);
 }
 
-TEST(DamagedNode, voters_reconnect_after_reaching_wrong_nodes) {
+TEST(CorruptNode, voters_reconnect_after_reaching_wrong_nodes) {
   ThreeNodeWorld world(TestCluster::Controllers::every_broker);
   world.stop({1, 2, 3});
   const auto host = [&](int id) { return world.cluster.machine((id - 1) % 3 + 1).host; };

@@ -31,8 +31,7 @@ metadata::ConfigMap authentication_settings(const metadata::ConfigMap& config, s
   for (const auto& [name, value] : config) {
     if (name.starts_with("listener.name.") && !name.starts_with(prefix)) continue;
     const std::string_view key = std::string_view(name).substr(name.starts_with(prefix) ? prefix.size() : 0);
-    if (const auto* known = metadata::find_node_key(key); known && known->standing == metadata::Standing::none)
-      continue;
+    if (const auto* known = metadata::find_node_key(key); known && known->support == metadata::Support::none) continue;
     const bool is_sasl_key = key.contains("sasl.") || key.ends_with("connections.max.reauth.ms");
     const bool is_tls_key = key == "ssl.principal.mapping.rules" || key == "ssl.engine.factory.class";
     if ((is_sasl_key && uses_sasl(protocol)) || (is_tls_key && uses_tls(protocol)) || key == "principal.builder.class")

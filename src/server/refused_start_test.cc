@@ -163,7 +163,7 @@ std::vector<RejectionCase> rejection_cases() {
   return all;
 }
 
-class RefusedStart : public testing::TestWithParam<RejectionCase> {};
+class RejectedStartup : public testing::TestWithParam<RejectionCase> {};
 
 task<void> start_and_stop(runtime::Environment& environment, std::vector<std::string> overrides) {
   Node node(environment, test_config(overrides));
@@ -190,7 +190,7 @@ task<void> expect_startup_rejected(runtime::Environment& environment, const Reje
   if (listener) listener->close();
 }
 
-TEST_P(RefusedStart, leaves_directories_unchanged) {
+TEST_P(RejectedStartup, leaves_directories_unchanged) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& server = world.add_node("10.0.0.1", 1);
   bool done = false;
@@ -212,7 +212,7 @@ TEST_P(RefusedStart, leaves_directories_unchanged) {
   EXPECT_TRUE(world.run_until([&] { return done; }, 600'000'000));
 }
 
-INSTANTIATE_TEST_SUITE_P(For, RefusedStart, testing::ValuesIn(rejection_cases()),
+INSTANTIATE_TEST_SUITE_P(For, RejectedStartup, testing::ValuesIn(rejection_cases()),
                          [](const auto& test_case) { return test_case.param.name; });
 
 }  // namespace

@@ -13,7 +13,7 @@ OPEN_TO_REFLECTION = ("--add-opens=java.base/java.lang=ALL-UNNAMED", "--add-open
 
 
 class Application:
-    """The output of all runs is appended to `said.log` in the application's directory."""
+    """The output of all runs is appended to `output.log` in the application's directory."""
 
     def __init__(self, directory, name, command, environment=None):
         self.directory, self.name, self.command, self.process = pathlib.Path(directory), name, command, None
@@ -21,7 +21,7 @@ class Application:
         self.directory.mkdir(exist_ok=True)
 
     def start(self, *args):
-        with open(self.directory / "said.log", "ab") as log:
+        with open(self.directory / "output.log", "ab") as log:
             self.process = subprocess.Popen([*map(str, self.command), *map(str, args)], cwd=self.directory,
                                             env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             start_new_session=True)
@@ -54,7 +54,7 @@ class Application:
             raise AssertionError(f"{error}\n{self.output()}") from None
 
     def output(self, lines=40):
-        return "\n".join((self.directory / "said.log").read_text(errors="replace").splitlines()[-lines:])
+        return "\n".join((self.directory / "output.log").read_text(errors="replace").splitlines()[-lines:])
 
     def __enter__(self):
         return self

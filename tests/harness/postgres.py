@@ -27,7 +27,7 @@ class Postgres:
         subprocess.run([programs / "initdb", "--no-sync", "-D", self.directory / "data", "-U", "me", "-A", "trust"],
                        check=True, stdout=subprocess.DEVNULL, cwd="/", **as_user)
         options = [part for name, value in self.settings.items() for part in ("-c", f"{name}={value}")]
-        with open(self.directory / "said.log", "wb") as log:
+        with open(self.directory / "output.log", "wb") as log:
             self.process = subprocess.Popen([programs / "postgres", "-D", self.directory / "data", *options], cwd="/",
                                             stdout=log, stderr=log, **as_user)
         eventually(lambda: self.psql("SELECT 1").returncode == 0, "PostgreSQL responds")

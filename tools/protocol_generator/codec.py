@@ -163,7 +163,7 @@ def write_field(message: Message, field: Field) -> list[str]:
             f"writer.unsigned_varint({value}.has_value() ? 1 : 0);")
         return [presence, f"if ({value}) write(writer, *{value}, version);"]
     if field.base in ("string", "bytes"):
-        method = "explanation" if field.cpp_name.endswith(("error_message", "status_detail")) else field.base
+        method = "truncated_string" if field.cpp_name.endswith(("error_message", "status_detail")) else field.base
         if is_optional(field):
             return [f"writer.nullable_{method}({value}, {compact}, {null});"]
         return [f"writer.{method}({value}, {compact});"]

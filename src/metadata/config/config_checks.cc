@@ -60,7 +60,7 @@ ApiError check_supported(const ConfigMap& dynamic) {
   for (const auto& [name, text] : dynamic) {
     if (auto checked = check_java_classes(name, text); !checked) return invalid_request(std::move(checked.error()));
     const auto* key = find_node_key(name);
-    if (!key || key->standing != Standing::refused) continue;
+    if (!key || key->support != Support::rejected) continue;
     if (const auto value = parse_config_value(*key, text); value && *value == default_config_value(*key)) continue;
     return invalid_request(fmt::format("{} is not supported by Moldau", name));
   }

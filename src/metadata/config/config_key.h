@@ -29,8 +29,8 @@ enum class Importance : uint8_t { high, medium, low };
 // The widest scope in which a config can be updated dynamically (KIP-226).
 enum class UpdateMode : uint8_t { read_only, per_broker, cluster_wide };
 
-// Moldau's support for a key. Startup fails if a `refused` key has a non-default value.
-enum class Standing : uint8_t { effective, none, refused };
+// Moldau's support for a key. Startup fails if a `rejected` key has a non-default value.
+enum class Support : uint8_t { effective, none, rejected };
 
 // The unit of a broker synonym for a topic config in milliseconds; `same` if no conversion is needed.
 enum class TimeUnit : uint8_t { same, minutes, hours };
@@ -45,9 +45,9 @@ struct Allowed {
     any,
     range,               // minimum <= value <= maximum, or value == also
     one_of,              // choices
-    one_of_in_any_case,  // choices, case-insensitive
+    one_of_ignore_case,  // choices, case-insensitive
     list_of,             // non-empty entries, from choices if there are any; duplicates are dropped
-    non_empty_text,      // null is allowed
+    non_empty_string,    // null is allowed
     non_null,
     quorum_voters,       // ID@HOST:PORT,...
     bootstrap_servers,   // HOST:PORT,...
@@ -57,7 +57,7 @@ struct Allowed {
   Kind kind = Kind::any;
   double minimum = -std::numeric_limits<double>::infinity();
   double maximum = std::numeric_limits<double>::infinity();
-  std::optional<int64_t> also = std::nullopt;
+  std::optional<int64_t> sentinel = std::nullopt;
   std::span<const std::string_view> choices = {};
   bool empty_list = true;
   bool null = false;
@@ -71,7 +71,7 @@ struct ConfigKey {
   Allowed allowed;
   Importance importance;
   UpdateMode update_mode;
-  Standing standing;
+  Support support;
   bool internal;                               // hidden from DescribeConfigs unless set
   std::span<const std::string_view> synonyms;  // broker keys: the same setting in other units
   std::span<const BrokerSynonym> broker_keys;  // topic and group keys: sources of the default, by precedence

@@ -104,7 +104,7 @@ std::optional<std::string> value_error(const ConfigKey& key, const ConfigValue& 
       return std::nullopt;
     case Allowed::Kind::range: {
       const auto* integer = std::get_if<int64_t>(&value);
-      if (integer && allowed.also == *integer) return std::nullopt;
+      if (integer && allowed.sentinel == *integer) return std::nullopt;
       const double number = integer ? static_cast<double>(*integer) : std::get<double>(value);
       if (number >= allowed.minimum && number <= allowed.maximum) return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
@@ -113,14 +113,14 @@ std::optional<std::string> value_error(const ConfigKey& key, const ConfigValue& 
       if (std::ranges::find(allowed.choices, std::get<std::string>(value)) != allowed.choices.end())
         return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
-    case Allowed::Kind::one_of_in_any_case:
+    case Allowed::Kind::one_of_ignore_case:
       if (std::ranges::find(allowed.choices, upper_case(std::get<std::string>(value)),
                             [](std::string_view choice) { return upper_case(choice); }) != allowed.choices.end())
         return std::nullopt;
       return fmt::format("it must be {}", describe_valid_values(key));
     case Allowed::Kind::list_of:
       return list_error(allowed, std::get<std::vector<std::string>>(value));
-    case Allowed::Kind::non_empty_text:
+    case Allowed::Kind::non_empty_string:
       if (!std::get<std::string>(value).empty()) return std::nullopt;
       return "it must not be empty";
     case Allowed::Kind::quorum_voters:
@@ -272,12 +272,12 @@ std::string describe_valid_values(const ConfigKey& key) {
         text += fmt::format(" of at least {}", format_bound(allowed.minimum));
       else
         text += fmt::format(" from {} to {}", format_bound(allowed.minimum), format_bound(allowed.maximum));
-      if (allowed.also) text += fmt::format(", or {}", *allowed.also);
+      if (allowed.sentinel) text += fmt::format(", or {}", *allowed.sentinel);
       return text;
     }
     case Allowed::Kind::one_of:
       return fmt::format("one of: {}", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::one_of_in_any_case:
+    case Allowed::Kind::one_of_ignore_case:
       return fmt::format("one of: {} (case-insensitive)", fmt::join(allowed.choices, ", "));
     case Allowed::Kind::throttled_replicas:
       return "* or a list of PARTITION:BROKER";

@@ -40,7 +40,7 @@ std::optional<std::string> string_or_null(const ConfigValue& value) {
 
 // Users see this next to the value, so it also says if the config has no effect in Moldau.
 std::string documentation_of(const ConfigKey& key) {
-  const bool has_effect = key.standing == Standing::effective;
+  const bool has_effect = key.support == Support::effective;
   return fmt::format("{}{}", key.description, has_effect ? "" : " It has no effect on this node yet.");
 }
 
@@ -178,7 +178,7 @@ void describe_retired(const DescribeQuery& query, const ConfigMap& overrides, Re
     if (text == nullptr) continue;
     ConfigKey key{};
     key.type = ConfigType::long_;
-    key.standing = Standing::effective;  // otherwise the documentation would imply future support
+    key.support = Support::effective;  // otherwise the documentation would imply future support
     key.description = retired_keys_advice;
     result.configs.push_back(entry(query, name, *text, &key, true, {{std::string(name), *text, ConfigSource::topic}}));
   }

@@ -105,13 +105,13 @@ void check_known(const std::string& name, const ConfigKey& key, const RawConfig&
     errors.push_back(origin_prefix(entry) + value.error().message);
     return;
   }
-  switch (key.standing) {
-    case Standing::effective:
+  switch (key.support) {
+    case Support::effective:
       return;
-    case Standing::none:
+    case Support::none:
       if (!key.internal) warnings.push_back(fmt::format("{}{} has no effect here", origin_prefix(entry), name));
       return;
-    case Standing::refused:
+    case Support::rejected:
       if (is_default(key, *value)) return;
       errors.push_back(fmt::format("{}{}: only the default ({}) is supported; remove the key", origin_prefix(entry),
                                    name,
@@ -132,7 +132,7 @@ void warn_about_unused_security(const RawConfigMap& props, const ConfigMap& valu
   const bool has_sasl = uses_anywhere(network, uses_sasl);
   for (const auto& [name, entry] : props) {
     const auto* key = find_node_key(name);
-    if (key == nullptr || key->standing != Standing::effective) continue;
+    if (key == nullptr || key->support != Support::effective) continue;
     const bool is_for_sasl = key->name.starts_with("sasl.") || key->name.starts_with("delegation.token.") ||
                              key->name == "connections.max.reauth.ms";
     if (is_for_sasl ? has_sasl : has_tls || !key->name.starts_with("ssl.")) continue;

@@ -57,15 +57,15 @@ std::string describe_valid_values(const Allowed& allowed) {
     case Allowed::Kind::range: {
       auto text = fmt::format("[{},...", allowed.minimum);
       text += std::isinf(allowed.maximum) ? "]" : fmt::format(",{}]", allowed.maximum);
-      return allowed.also ? fmt::format("{} or {}", text, *allowed.also) : text;
+      return allowed.sentinel ? fmt::format("{} or {}", text, *allowed.sentinel) : text;
     }
     case Allowed::Kind::one_of:
       return fmt::format("[{}]", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::one_of_in_any_case:
+    case Allowed::Kind::one_of_ignore_case:
       return fmt::format("(case insensitive) [{}]", fmt::join(allowed.choices, ", "));
     case Allowed::Kind::list_of:
       return allowed.choices.empty() ? "" : fmt::format("[{}]", fmt::join(allowed.choices, ", "));
-    case Allowed::Kind::non_empty_text:
+    case Allowed::Kind::non_empty_string:
       return "non-empty string";
     case Allowed::Kind::non_null:
       return "non-null string";
