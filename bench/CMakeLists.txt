@@ -13,8 +13,8 @@ target_link_libraries(moldau_share_load PRIVATE moldau_protocol moldau_runtime)
 add_executable(moldau_disk_floor disk_floor.cc)
 target_link_libraries(moldau_disk_floor PRIVATE moldau_base)
 # What large compressed batches cost the partitions beside them; by hand.
-add_executable(moldau_neighbours EXCLUDE_FROM_ALL neighbours.cc)
-target_link_libraries(moldau_neighbours PRIVATE moldau_storage)
+add_executable(moldau_neighbors EXCLUDE_FROM_ALL neighbors.cc)
+target_link_libraries(moldau_neighbors PRIVATE moldau_storage)
 # One log, made and cleaned, for bench/cleaning/run.
 add_executable(moldau_cleaning EXCLUDE_FROM_ALL cleaning/cleaning.cc)
 target_link_libraries(moldau_cleaning PRIVATE moldau_storage)

@@ -8,8 +8,8 @@ set(moldau_cold_sources
   metadata/config/.* protocol/messages/cold
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
-  "broker/handlers/(offset_delete|raft_voters|requests_of_nodes|share_groups|streams_groups)"
-  "broker/handlers/(update_features|user_scram_credentials)" broker/refuse_unusable_configs
+  "broker/handlers/(offset_delete|raft_voters|controller_requests|share_groups|streams_groups)"
+  "broker/handlers/(update_features|user_scram_credentials)" broker/validate_broker_configs
   "groups/(describe_|streams_).*" "groups/(delete_groups|group_migration|list_groups|offset_delete)"
   "server/(controller_options|listener_security|node|node_listeners|node_principals|node_quorum|node_security|run_server)")
 set(moldau_hot_exceptions

@@ -2,7 +2,7 @@
 import { render } from "./vendor/preact.js";
 import { useEffect, useState } from "./vendor/hooks.js";
 import { callApi, session as sharedSession } from "./api.js";
-import { Field, ErrorMessage, Loading, html, to } from "./parts.js";
+import { Field, ErrorMessage, Loading, html, to } from "./components.js";
 import { Overview } from "./overview.js";
 import { Topics } from "./topics.js";
 import { Topic } from "./topic.js";

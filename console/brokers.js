@@ -1,6 +1,6 @@
 import { usePolling } from "./api.js";
-import { Settings, ErrorMessage, Loading, html, to } from "./parts.js";
-import { bytes, count } from "./words.js";
+import { Settings, ErrorMessage, Loading, html, to } from "./components.js";
+import { bytes, count } from "./format.js";
 
 function Disk({ path, offline, size_bytes: size, total_bytes: total, usable_bytes: usable }) {
   if (offline) return html`<div class="critical">${path}: offline</div>`;

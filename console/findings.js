@@ -1,6 +1,6 @@
 // Shows the doctor's findings and the resources that it could not examine.
 import { sentence } from "./api.js";
-import { html, to, toRecord } from "./parts.js";
+import { html, to, toRecord } from "./components.js";
 
 export function Findings({ findings, isOpen }) {
   return html`<ul class="findings">${findings.map((f) => html`<li class=${f.severity}><details open=${isOpen || f.severity === "critical"}>

@@ -1,8 +1,8 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi, session, usePolling } from "./api.js";
 import { Findings } from "./findings.js";
-import { Command, Dialog, Field, Figure, Search, Settings, Tabs, ErrorMessage, Loading, IfWritable, command, html, to, toRecord } from "./parts.js";
-import { brief, count, duration, plural, state, time } from "./words.js";
+import { Command, Dialog, Field, Figure, Search, Settings, Tabs, ErrorMessage, Loading, IfWritable, command, html, to, toRecord } from "./components.js";
+import { brief, count, duration, plural, state, time } from "./format.js";
 
 const causes = {
   joined: "joined", left: "left", "came back": "rejoined as a new member after restarting or being removed",

@@ -2,9 +2,9 @@ import { useState } from "./vendor/hooks.js";
 import { callApi, usePolling } from "./api.js";
 import { Findings, NotExamined } from "./findings.js";
 import { LagTime, noGroup } from "./groups.js";
-import { Command, Field, Figure, Spark, ErrorMessage, Loading, IfWritable, command, html, to } from "./parts.js";
+import { Command, Field, Figure, Spark, ErrorMessage, Loading, IfWritable, command, html, to } from "./components.js";
 import { historyOf, historyOfAll, updateRates, rateOf } from "./rates.js";
-import { brief, bytes, count, measured, plural } from "./words.js";
+import { brief, bytes, count, measured, plural } from "./format.js";
 
 const order = { critical: 0, warning: 1, notice: 2 };
 

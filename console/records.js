@@ -2,8 +2,8 @@
 // topic.
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 import { callApi } from "./api.js";
-import { Command, Field, ErrorMessage, html, to, useSlash } from "./parts.js";
-import { bytes, plural, time } from "./words.js";
+import { Command, Field, ErrorMessage, html, to, useSlash } from "./components.js";
+import { bytes, plural, time } from "./format.js";
 
 const pageSize = 50;
 const maxShown = 2000;

@@ -1,6 +1,6 @@
 // Shows a schedule topic's pending records, and why due records are not being delivered.
-import { html, to } from "./parts.js";
-import { count, time } from "./words.js";
+import { html, to } from "./components.js";
+import { count, time } from "./format.js";
 
 export function Schedule({ target, partitions }) {
   const reasons = (field, text) => partitions.filter((p) => p[field]).map((p) => html`<p class="trouble"><b>Partition ${p.partition} ${text}:</b> ${p[field]}</p>`);

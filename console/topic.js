@@ -1,13 +1,13 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi, usePolling } from "./api.js";
 import { TopicGroups } from "./groups.js";
-import { DeadLetters, isDeadLetterTopic } from "./letters.js";
-import { Dialog, Field, Figure, Settings, Spread, Tabs, ErrorMessage, Loading, IfWritable, html, to } from "./parts.js";
+import { DeadLetters, isDeadLetterTopic } from "./dead_letters.js";
+import { Dialog, Field, Figure, Settings, Spread, Tabs, ErrorMessage, Loading, IfWritable, html, to } from "./components.js";
 import { updateRates, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
 import { Schedule } from "./schedule.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
-import { brief, bytes, count, measured } from "./words.js";
+import { brief, bytes, count, measured } from "./format.js";
 
 const commonTabs = { records: "Records", partitions: "Partitions", groups: "Groups", settings: "Settings" };
 

@@ -1,8 +1,8 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi, usePolling } from "./api.js";
-import { Dialog, Field, Search, Spark, Spread, ErrorMessage, Loading, IfWritable, html, to } from "./parts.js";
+import { Dialog, Field, Search, Spark, Spread, ErrorMessage, Loading, IfWritable, html, to } from "./components.js";
 import { historyOf, hotPartition, updateRates, rateOf, ratesOf } from "./rates.js";
-import { brief, bytes, count, measured, plural } from "./words.js";
+import { brief, bytes, count, measured, plural } from "./format.js";
 
 export const recordsIn = (p) => (p.end_offset == null || p.start_offset == null ? null : p.end_offset - p.start_offset);
 export const total = (numbers) => (numbers.some((n) => n == null) ? null : numbers.reduce((a, b) => a + b, 0));

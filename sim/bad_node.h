@@ -7,10 +7,10 @@
 
 #include <optional>
 
-#include "damage/damage.h"
+#include "corruption/corruption.h"
+#include "crash_policy.h"
 #include "runtime/simulated/world.h"
 #include "server.h"
-#include "unclean_ends.h"
 
 namespace moldau::sim {
 

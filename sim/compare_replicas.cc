@@ -8,7 +8,7 @@
 #include "protocol/record_batch.h"
 #include "protocol/topic_name.h"
 #include "recorded_calls.h"
-#include "replicas/other_replica.h"
+#include "replicas/peer_replica.h"
 
 namespace moldau::sim {
 

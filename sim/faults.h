@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "bad_node.h"
+#include "crash_policy.h"
 #include "plan.h"
 #include "runtime/simulated/world.h"
 #include "server.h"
-#include "unclean_ends.h"
 
 namespace moldau::sim {
 

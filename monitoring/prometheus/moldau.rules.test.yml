@@ -39,7 +39,7 @@ tests:
           - exp_labels: {job: moldau, severity: warning}
             exp_annotations:
               summary: "Fenced brokers in moldau: 1. Another failure may block clients"
-              runbook_url: https://moldau.example/docs/bad-days/README.md
+              runbook_url: https://moldau.example/docs/runbooks/README.md
       - {alertname: MoldauDown, eval_time: 30m, exp_alerts: []}
       - {alertname: MoldauReplicasBehind, eval_time: 30m, exp_alerts: []}  # redundant with MoldauBrokerDown
 
@@ -57,7 +57,7 @@ tests:
           - exp_labels: {job: moldau, severity: warning}
             exp_annotations:
               summary: "Missing voters in the metadata quorum of moldau: 1. Another failure may make the cluster unavailable"
-              runbook_url: https://moldau.example/docs/bad-days/node-down.md
+              runbook_url: https://moldau.example/docs/runbooks/node-down.md
 
   - name: a majority of the controllers is lost
     interval: 1m
@@ -70,7 +70,7 @@ tests:
           - exp_labels: {job: moldau, severity: critical}
             exp_annotations:
               summary: "moldau has no active controller: leader elections and topic creation are blocked"
-              runbook_url: https://moldau.example/docs/bad-days/no-controller.md
+              runbook_url: https://moldau.example/docs/runbooks/no-controller.md
 
   - name: a consumer has stopped
     interval: 1m
@@ -85,7 +85,7 @@ tests:
           - exp_labels: {job: moldau, group: billing, topic: orders, severity: warning}
             exp_annotations:
               summary: "Group billing is lagging on topic orders by 22m 0s"
-              runbook_url: https://moldau.example/docs/bad-days/group-behind.md
+              runbook_url: https://moldau.example/docs/runbooks/consumer-lag.md
 
   - name: a disk that is filling up alerts, but a nearly full disk with stable usage does not
     interval: 1m

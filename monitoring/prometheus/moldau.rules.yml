@@ -13,7 +13,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: All nodes of {{ $labels.job }} are unreachable
-          runbook_url: https://moldau.example/docs/bad-days/README.md
+          runbook_url: https://moldau.example/docs/runbooks/README.md
 
       - alert: MoldauNoController
         expr: sum by (job) (moldau_active_controller) == 0
@@ -21,7 +21,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no active controller: leader elections and topic creation are blocked"
-          runbook_url: https://moldau.example/docs/bad-days/no-controller.md
+          runbook_url: https://moldau.example/docs/runbooks/no-controller.md
 
       - alert: MoldauNoLeader
         expr: max by (job) (moldau_offline_partitions) > 0
@@ -29,7 +29,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Offline partitions in {{ $labels.job }}: {{ $value }}. They have no leader and cannot be read or written"
-          runbook_url: https://moldau.example/docs/bad-days/no-leader.md
+          runbook_url: https://moldau.example/docs/runbooks/no-leader.md
 
       - alert: MoldauProducersRefused
         expr: sum by (job) (moldau_under_min_isr_partitions) > 0
@@ -37,7 +37,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Partitions under min ISR in {{ $labels.job }}: {{ $value }}. Writes with acks=all fail with NOT_ENOUGH_REPLICAS"
-          runbook_url: https://moldau.example/docs/bad-days/producers-refused.md
+          runbook_url: https://moldau.example/docs/runbooks/under-min-isr.md
 
       - alert: MoldauDiskAlmostFull
         expr: |
@@ -47,7 +47,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within four hours"
-          runbook_url: https://moldau.example/docs/bad-days/disk.md
+          runbook_url: https://moldau.example/docs/runbooks/disk.md
 
       # ---- handle the same day: clients still work, but with less redundancy or headroom
 
@@ -57,7 +57,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Fenced brokers in {{ $labels.job }}: {{ $value }}. Another failure may block clients"
-          runbook_url: https://moldau.example/docs/bad-days/README.md
+          runbook_url: https://moldau.example/docs/runbooks/README.md
 
       - alert: MoldauVoterMissing
         expr: max by (job) (moldau_missing_voters) > 0
@@ -65,7 +65,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Missing voters in the metadata quorum of {{ $labels.job }}: {{ $value }}. Another failure may make the cluster unavailable"
-          runbook_url: https://moldau.example/docs/bad-days/node-down.md
+          runbook_url: https://moldau.example/docs/runbooks/node-down.md
 
       - alert: MoldauReplicasBehind
         expr: |
@@ -75,14 +75,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Under-replicated partitions in {{ $labels.job }} while all brokers are up: {{ $value }}"
-          runbook_url: https://moldau.example/docs/bad-days/replicas-behind.md
+          runbook_url: https://moldau.example/docs/runbooks/under-replicated.md
 
       - alert: MoldauDiskFailed
         expr: moldau_offline_log_directories > 0
         labels: {severity: warning}
         annotations:
           summary: "Offline log directories on {{ $labels.instance }}: {{ $value }}"
-          runbook_url: https://moldau.example/docs/bad-days/disk.md#the-disk-has-failed
+          runbook_url: https://moldau.example/docs/runbooks/disk.md#the-disk-has-failed
 
       - alert: MoldauRecordsDamaged
         expr: moldau_damaged_replicas > 0 or moldau_quarantined_partitions > 0
@@ -122,7 +122,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} is lagging on topic {{ $labels.topic }} by {{ $value | humanizeDuration }}"
-          runbook_url: https://moldau.example/docs/bad-days/group-behind.md
+          runbook_url: https://moldau.example/docs/runbooks/consumer-lag.md
 
       - alert: MoldauCertificateExpires
         expr: moldau_certificate_expiry_seconds - time() < 14 * 86400

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "fuzz/stories.h"
+#include "fuzz/scenarios.h"
 #include "runtime/simulated/random.h"
 
 namespace moldau::sim::fuzz {

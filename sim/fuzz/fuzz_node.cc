@@ -19,8 +19,8 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "broker/broker.h"
+#include "fuzz/monitored_node.h"
 #include "fuzz/requests.h"
-#include "fuzz/watched_node.h"
 
 namespace moldau::sim::fuzz {
 namespace {
@@ -62,7 +62,7 @@ std::vector<Round> all_rounds() {
     }
   for (const protocol::ApiInfo& api : protocol::api_table())
     if (!attacked.contains(&api) && !(api.broker_versions.is_empty() && api.controller_versions.is_empty())) {
-      fmt::print(stderr, "{} is not covered by any scenario: add it to sim/fuzz/stories.cc\n", api.name);
+      fmt::print(stderr, "{} is not covered by any scenario: add it to sim/fuzz/scenarios.cc\n", api.name);
       std::exit(2);
     }
   return rounds;

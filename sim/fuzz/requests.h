@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "fuzz/stories.h"
+#include "fuzz/scenarios.h"
 #include "protocol/json/value_type.h"
 #include "runtime/simulated/random.h"
 

@@ -1,10 +1,11 @@
-// The corruptions that the sweep tries on a volume: everything in damage/damage.h, applied to one file of each kind.
+// The corruptions that the sweep tries on a volume: everything in corruption/corruption.h, applied to one file of each
+// kind.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "damage/damage.h"
+#include "corruption/corruption.h"
 
 namespace moldau::sim {
 

@@ -12,7 +12,7 @@
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 #include "protocol/record_batch.h"
-#include "replicas/other_replica.h"
+#include "replicas/peer_replica.h"
 #include "sweep/ledger.h"
 
 namespace moldau::sim {

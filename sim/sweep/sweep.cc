@@ -29,7 +29,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "sweep/cases.h"
-#include "sweep/installation.h"
+#include "sweep/sweep_cluster.h"
 
 namespace moldau::sim {
 namespace {

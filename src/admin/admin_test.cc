@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "admin/http_answer.h"
+#include "admin/http_response.h"
 #include "admin/metrics_text.h"
 #include "admin/process_metrics.h"
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "admin/connection_limits.h"
-#include "admin/http_answer.h"
+#include "admin/http_response.h"
 #include "base/letter_case.h"
 #include "base/log.h"
 

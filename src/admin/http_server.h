@@ -3,16 +3,16 @@
 //
 // Each connection serves one request and is then closed. Requests are limited to 8 KiB, plus a 1 MiB body if a page
 // handler is set. Receiving the request and sending the response each time out after ten seconds. connection_limits.h
-// bounds the total load, foreign_pages.h rejects cross-origin requests, and http_answer.h builds the responses.
+// bounds the total load, cross_origin.h rejects cross-origin requests, and http_response.h builds the responses.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <string>
 
-#include "admin/foreign_pages.h"
+#include "admin/cross_origin.h"
 #include "admin/metrics_source.h"
-#include "admin/pages.h"
+#include "admin/page_handler.h"
 #include "base/result.h"
 
 namespace moldau::admin {

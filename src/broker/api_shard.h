@@ -7,11 +7,11 @@
 #include <memory>
 #include <unordered_map>
 
-#include "broker/description_turns.h"
+#include "broker/describe_limiter.h"
 #include "broker/fetch_session.h"
 #include "broker/metered_client.h"
 #include "broker/notable_writers.h"
-#include "broker/refusal.h"
+#include "broker/rejection.h"
 #include "broker/request_memory.h"
 #include "broker/share_sessions.h"
 #include "protocol/response_budget.h"

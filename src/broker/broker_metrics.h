@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/metrics.h"
-#include "broker/broker_facts.h"
+#include "broker/broker_stats.h"
 
 namespace moldau::broker {
 

@@ -4,8 +4,8 @@
 #include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "broker/metered_request.h"
+#include "broker/process_sasl_token.h"
 #include "broker/reply.h"
-#include "broker/take_sasl_token.h"
 #include "protocol/messages/api_versions_response.h"
 
 namespace moldau::broker {

@@ -4,7 +4,7 @@
 #include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "broker/reply.h"
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 
 namespace moldau::broker {
 

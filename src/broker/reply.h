@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/description_turns.h"
+#include "broker/describe_limiter.h"
 #include "broker/request.h"
 #include "protocol/api_table.h"
 #include "protocol/reader.h"

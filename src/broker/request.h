@@ -13,7 +13,7 @@
 
 #include "base/bytes.h"
 #include "broker/listener_role.h"
-#include "broker/refusal.h"
+#include "broker/rejection.h"
 #include "broker/request_memory.h"
 #include "broker/unconfirmed_batches.h"
 #include "metadata/image.h"

@@ -1,5 +1,5 @@
 // Transactions in which this node leads participating partitions and another broker is the coordinator.
-#include "broker/stable_end_for_test.h"
+#include "broker/last_stable_offset_for_test.h"
 #include "client/scripted_broker_for_test.h"
 #include "controller/local_node.h"
 #include "protocol/batch_builder.h"

@@ -1,6 +1,6 @@
 #include <memory>
 
-#include "cli/acl_choice.h"
+#include "cli/acl_options.h"
 #include "cli/acl_output.h"
 #include "cli/commands.h"
 #include "cli/session.h"

@@ -1,10 +1,10 @@
 #include <memory>
 
-#include "cli/acl_choice.h"
+#include "cli/acl_options.h"
 #include "cli/acl_output.h"
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 #include "security/access.h"
 
 namespace moldau::cli {

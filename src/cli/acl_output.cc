@@ -5,7 +5,7 @@
 #include <tuple>
 
 #include "cli/table.h"
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 
 namespace moldau::cli {
 

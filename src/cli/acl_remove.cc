@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "base/readable.h"
-#include "cli/acl_choice.h"
+#include "cli/acl_options.h"
 #include "cli/acl_output.h"
 #include "cli/commands.h"
 #include "cli/session.h"

@@ -5,8 +5,8 @@
 // variables must live as long as that function, so commands share ownership of them with it. Command and Argument are
 // handles: cheap to copy, and valid as long as their CommandLine.
 //
-// CLI11 does the parsing. Only arguments.cc and misread.cc include it, because it is header-only and adds ten seconds
-// of compile time to each source file that includes it.
+// CLI11 does the parsing. Only arguments.cc and usage_error.cc include it, because it is header-only and adds ten
+// seconds of compile time to each source file that includes it.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 
 #include "base/result.h"
 #include "cli/exit_code.h"
-#include "cli/misread.h"
+#include "cli/usage_error.h"
 
 namespace CLI {
 class Option;

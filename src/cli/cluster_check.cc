@@ -10,7 +10,7 @@
 #include "cli/table.h"
 #include "cli/units.h"
 #include "client/nodes.h"
-#include "doctor/durable_recipe.h"
+#include "doctor/durability_baseline.h"
 
 namespace moldau::cli {
 

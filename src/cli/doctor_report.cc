@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/readable.h"
-#include "doctor/wording.h"
+#include "doctor/formatting.h"
 
 namespace moldau::cli {
 

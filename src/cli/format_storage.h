@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/storage_choice.h"
+#include "cli/storage_options.h"
 
 namespace moldau::cli {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
-#include "client/explain_refusal.h"
+#include "client/diagnose_rejection.h"
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/metadata_request.h"

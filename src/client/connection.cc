@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/version.h"
-#include "client/explain_refusal.h"
+#include "client/diagnose_rejection.h"
 #include "protocol/messages/api_versions_request.h"
 #include "tls/context.h"
 

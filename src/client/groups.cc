@@ -6,10 +6,10 @@
 #include <map>
 #include <set>
 
-#include "client/ask_brokers.h"
 #include "client/consumer_protocol.h"
 #include "client/group_budget.h"
 #include "client/offset_commit_request.h"
+#include "client/query_brokers.h"
 #include "client/share_groups.h"
 #include "client/streams_groups.h"
 #include "protocol/messages/consumer_group_describe_request.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "client/ask_brokers.h"
+#include "client/query_brokers.h"
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
 #include "protocol/messages/describe_transactions_request.h"

@@ -1,7 +1,7 @@
 // BrokenLinks: tracks which brokers cannot reach each other, as reported in their heartbeats. Kept in memory only, so a
 // new active controller starts with no reports.
 //
-// Owned by the controller. Times are monotonic milliseconds. The fencing policy is in cut_off_brokers.cc.
+// Owned by the controller. Times are monotonic milliseconds. The fencing policy is in isolated_brokers.cc.
 #pragma once
 
 #include <cstdint>

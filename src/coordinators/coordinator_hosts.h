@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "coordinators/coordinator_host.h"
-#include "coordinators/coordinator_places.h"
+#include "coordinators/coordinator_lookup.h"
 #include "replicas/replicas.h"
 
 namespace moldau::coordinators {

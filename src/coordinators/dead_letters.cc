@@ -8,7 +8,7 @@
 #include "protocol/legacy_batch.h"
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
-#include "protocol/record_places.h"
+#include "protocol/record_timestamp_iterator.h"
 
 namespace moldau::coordinators {
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/log.h"
-#include "coordinators/coordinator_places.h"
+#include "coordinators/coordinator_lookup.h"
 
 namespace moldau::coordinators {
 

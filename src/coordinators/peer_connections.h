@@ -9,7 +9,7 @@
 #include <string>
 
 #include "client/connection.h"
-#include "client/wrong_peer_watch.h"
+#include "client/wrong_peer_detector.h"
 #include "protocol/error_code.h"
 #include "replicas/replicas.h"
 #include "runtime/keyed_mutex.h"

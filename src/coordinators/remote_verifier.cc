@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/log.h"
-#include "client/wrong_peer_watch.h"
+#include "client/wrong_peer_detector.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"
 #include "protocol/messages/add_partitions_to_txn_response.h"
 

@@ -1,7 +1,7 @@
 // Single-node transaction tests, from a producer's first request to consumer reads.
 #include "coordinators/transaction_coordinators.h"
 
-#include "broker/stable_end_for_test.h"
+#include "broker/last_stable_offset_for_test.h"
 #include "protocol/batch_builder.h"
 #include "protocol/messages/add_offsets_to_txn_request.h"
 #include "protocol/messages/add_offsets_to_txn_response.h"

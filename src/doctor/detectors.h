@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "doctor/facts.h"
+#include "doctor/cluster_snapshot.h"
 #include "doctor/finding.h"
 
 namespace moldau::doctor {

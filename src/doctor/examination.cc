@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "doctor/looks.h"
+#include "doctor/collectors.h"
 
 namespace moldau::doctor {
 

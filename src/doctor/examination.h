@@ -6,7 +6,7 @@
 #pragma once
 
 #include "client/cluster.h"
-#include "doctor/facts.h"
+#include "doctor/cluster_snapshot.h"
 
 namespace moldau::doctor {
 

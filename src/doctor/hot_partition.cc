@@ -6,7 +6,7 @@
 #include <map>
 
 #include "doctor/detectors.h"
-#include "doctor/wording.h"
+#include "doctor/formatting.h"
 
 namespace moldau::doctor {
 

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
+#include "doctor/consumer_stall.h"
 #include "doctor/detectors.h"
-#include "doctor/standstill.h"
-#include "doctor/wording.h"
+#include "doctor/formatting.h"
 
 namespace moldau::doctor {
 

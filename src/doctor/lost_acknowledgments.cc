@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "doctor/detectors.h"
-#include "doctor/durable_recipe.h"
-#include "doctor/wording.h"
+#include "doctor/durability_baseline.h"
+#include "doctor/formatting.h"
 
 namespace moldau::doctor {
 

@@ -8,8 +8,8 @@
 #include <set>
 
 #include "doctor/detectors.h"
+#include "doctor/formatting.h"
 #include "doctor/partitioners.h"
-#include "doctor/wording.h"
 
 namespace moldau::doctor {
 

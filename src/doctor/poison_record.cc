@@ -1,9 +1,9 @@
 // Detects poison records, which a group cannot get past.
 #include <fmt/format.h>
 
+#include "doctor/consumer_stall.h"
 #include "doctor/detectors.h"
-#include "doctor/standstill.h"
-#include "doctor/wording.h"
+#include "doctor/formatting.h"
 
 namespace moldau::doctor {
 

@@ -1,6 +1,6 @@
 #include <utility>
 
-#include "doctor/looks.h"
+#include "doctor/collectors.h"
 
 namespace moldau::doctor {
 

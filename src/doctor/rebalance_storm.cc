@@ -5,10 +5,10 @@
 #include <map>
 #include <set>
 
+#include "doctor/consumer_stall.h"
 #include "doctor/detectors.h"
+#include "doctor/formatting.h"
 #include "doctor/rebalances.h"
-#include "doctor/standstill.h"
-#include "doctor/wording.h"
 
 namespace moldau::doctor {
 

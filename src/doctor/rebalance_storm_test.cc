@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "doctor/facts_for_test.h"
+#include "doctor/cluster_snapshot_for_test.h"
 #include "doctor/rebalances.h"
 
 namespace moldau::doctor {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "doctor/facts.h"
+#include "doctor/cluster_snapshot.h"
 
 namespace moldau::doctor {
 

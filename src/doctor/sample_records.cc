@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "doctor/looks.h"
+#include "doctor/collectors.h"
 #include "doctor/schedule_settings.h"
 #include "protocol/topic_name.h"
 

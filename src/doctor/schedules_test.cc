@@ -1,6 +1,6 @@
 #include <gmock/gmock.h>
 
-#include "doctor/facts_for_test.h"
+#include "doctor/cluster_snapshot_for_test.h"
 #include "doctor/schedule_settings.h"
 
 namespace moldau::doctor {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "doctor/detectors.h"
+#include "doctor/formatting.h"
 #include "doctor/schedule_settings.h"
-#include "doctor/wording.h"
 
 namespace moldau::doctor {
 

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "doctor/facts_for_test.h"
+#include "doctor/cluster_snapshot_for_test.h"
 #include "doctor/partitioners.h"
 
 namespace moldau::doctor {

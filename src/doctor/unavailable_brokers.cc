@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "doctor/detectors.h"
-#include "doctor/wording.h"
+#include "doctor/formatting.h"
 
 namespace moldau::doctor {
 

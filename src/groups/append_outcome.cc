@@ -10,7 +10,7 @@
 #include "base/mutant.h"
 #include "groups/cleanup.h"
 #include "groups/consumer_rebalance.h"
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 #include "groups/operations.h"
 #include "groups/rebalance.h"
 

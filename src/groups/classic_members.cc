@@ -6,7 +6,7 @@
 #include "groups/consumer_protocol.h"
 #include "groups/consumer_rebalance.h"
 #include "groups/group_migration.h"
-#include "groups/leave_group_shape.h"
+#include "groups/leave_group_versions.h"
 #include "groups/rebalance.h"
 
 namespace moldau::groups {

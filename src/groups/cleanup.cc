@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 #include "groups/group_kinds.h"
 #include "groups/group_records.h"
 #include "groups/growth.h"

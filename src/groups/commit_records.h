@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "groups/group_records.h"
-#include "groups/java_text.h"
+#include "groups/java_string.h"
 #include "groups/shard_state.h"
 
 namespace moldau::groups {

@@ -3,7 +3,7 @@
 #include <limits>
 
 #include "base/assert.h"
-#include "groups/java_text.h"
+#include "groups/java_string.h"
 
 namespace moldau::groups {
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "groups/java_text.h"
+#include "groups/java_string.h"
 
 namespace moldau::groups {
 namespace {

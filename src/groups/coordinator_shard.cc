@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "groups/cleanup.h"
 #include "groups/consumer_rebalance.h"
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 #include "groups/group_kinds.h"
 #include "groups/growth.h"
 #include "groups/operations.h"

@@ -100,8 +100,8 @@ struct GroupPage {
   std::optional<std::string> after{};
 };
 
-// One group of an OffsetFetch request (see offset_fetch_shape.h). Topics are given by name; an additional id must match
-// the id with which the offset was committed. Null topics request all offsets.
+// One group of an OffsetFetch request (see offset_fetch_versions.h). Topics are given by name; an additional id must
+// match the id with which the offset was committed. Null topics request all offsets.
 struct OffsetFetchGroup {
   protocol::OffsetFetchRequest::OffsetFetchRequestGroup group;
   bool require_stable = false;

@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "groups/classic_members.h"
-#include "groups/leave_group_shape.h"
+#include "groups/leave_group_versions.h"
 #include "groups/operations.h"
 #include "groups/rebalance.h"
 

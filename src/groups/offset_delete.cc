@@ -1,6 +1,6 @@
 // OffsetDelete (KIP-496): deletes offsets of topics that the group is not subscribed to.
 
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 #include "groups/group_kinds.h"
 #include "groups/group_records.h"
 #include "groups/operations.h"

@@ -4,7 +4,7 @@
 #include "base/mutant.h"
 #include "groups/cleanup.h"
 #include "groups/consumer_commits.h"
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 #include "groups/operations.h"
 #include "groups/streams_commits.h"
 

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "groups/offset_fetch_shape.h"
+#include "groups/offset_fetch_versions.h"
 #include "groups/test_clients.h"
 
 namespace moldau::groups {

@@ -4,7 +4,7 @@
 #include <numeric>
 #include <tuple>
 
-#include "groups/numbered_subscriptions.h"
+#include "groups/indexed_subscriptions.h"
 
 namespace moldau::groups {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 #include "groups/group_records.h"
 #include "protocol/record_codec.h"
 

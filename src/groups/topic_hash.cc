@@ -7,7 +7,7 @@
 #include <ranges>
 
 #include "base/bytes.h"
-#include "groups/java_text.h"
+#include "groups/java_string.h"
 
 namespace moldau::groups {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "groups/commit_records.h"
 #include "groups/consumer_commits.h"
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 #include "groups/operations.h"
 #include "groups/streams_commits.h"
 

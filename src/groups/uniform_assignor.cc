@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/mutant.h"
-#include "groups/numbered_subscriptions.h"
+#include "groups/indexed_subscriptions.h"
 
 namespace moldau::groups {
 namespace {

@@ -8,7 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 #include "metadata/image.h"
 
 namespace moldau::metadata {

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "protocol/batch_validation.h"
 #include "protocol/legacy_batch.h"
-#include "protocol/record_places.h"
+#include "protocol/record_timestamp_iterator.h"
 
 using namespace moldau;
 using namespace moldau::protocol;

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "protocol/batch_builder.h"
-#include "protocol/record_places.h"
+#include "protocol/record_timestamp_iterator.h"
 
 namespace moldau::protocol {
 namespace {

@@ -10,7 +10,7 @@
 #include "raft/format.h"
 #include "storage/batch_scanner.h"
 #include "storage/checkpoints.h"
-#include "storage/damage_check.h"
+#include "storage/corruption_check.h"
 #include "storage/file_names.h"
 
 namespace moldau::quorum {

@@ -12,8 +12,8 @@
 
 #include "controller/controller.h"
 #include "metadata/loader.h"
-#include "quorum/feed.h"
 #include "quorum/metadata_log.h"
+#include "quorum/metadata_publisher.h"
 #include "quorum/sealed_progress.h"
 #include "raft/log_history.h"
 #include "runtime/signal.h"

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "raft/kafkas_metadata_for_test.h"
+#include "raft/kafka_metadata_for_test.h"
 
 namespace moldau::raft {
 namespace {

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "raft/format.h"
-#include "raft/kafkas_metadata_for_test.h"
+#include "raft/kafka_metadata_for_test.h"
 #include "raft/metadata_batch.h"
 #include "raft/quorum_state.h"
 #include "raft/snapshot_file.h"

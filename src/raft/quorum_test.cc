@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "raft/kafkas_metadata_for_test.h"
+#include "raft/kafka_metadata_for_test.h"
 #include "raft/metadata_batch.h"
 
 namespace moldau::raft {

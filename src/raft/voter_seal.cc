@@ -4,7 +4,7 @@
 
 #include "base/checksummed_text.h"
 #include "base/mutant.h"
-#include "base/words.h"
+#include "base/token_reader.h"
 
 namespace moldau::raft {
 

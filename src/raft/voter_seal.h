@@ -1,6 +1,6 @@
 // The `.moldau_voter` file: a checksummed record of a controller's flushed and committed metadata offsets, plus a
 // second copy of quorum-state. It is stored next to the log directory, so that the loss of the whole directory is also
-// detected. Apache Kafka ignores it. Encoding and decoding only; see docs/internals/damage.md.
+// detected. Apache Kafka ignores it. Encoding and decoding only; see docs/internals/corruption.md.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "protocol/topic_name.h"
-#include "replicas/other_replica.h"
+#include "replicas/peer_replica.h"
 
 namespace moldau::replicas {
 

@@ -1,7 +1,7 @@
 // The marker in a broker's incarnation id. It records that the broker's log manifests were valid at registration,
 // meaning that no other program, such as Apache Kafka, had written to the logs. Because it is stored in the metadata,
 // it survives both the loss of a seal and a crash during startup before the seals are rewritten. See
-// docs/internals/damage.md.
+// docs/internals/corruption.md.
 #pragma once
 
 #include "base/uuid.h"

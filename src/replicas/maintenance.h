@@ -4,7 +4,7 @@
 // Owned by the node. Every shard runs jobs for its partitions; shard 0 also runs those for the directories.
 #pragma once
 
-#include "replicas/clock_watch.h"
+#include "replicas/clock_monitor.h"
 #include "replicas/replicas.h"
 #include "runtime/per_shard.h"
 #include "runtime/periodic_work.h"

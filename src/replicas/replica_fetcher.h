@@ -12,7 +12,7 @@
 #include <string>
 
 #include "client/connection.h"
-#include "client/wrong_peer_watch.h"
+#include "client/wrong_peer_detector.h"
 #include "protocol/messages/fetch_request.h"
 #include "replicas/followed_partitions.h"
 

@@ -1,5 +1,5 @@
 // Scrubber: verifies old data in the background, so that corruption is found before a client reads it. It scans the
-// segments of all logs (storage/segment_examination.h) at moldau.scrub.bytes.per.second.
+// segments of all logs (storage/segment_verification.h) at moldau.scrub.bytes.per.second.
 //
 // The node creates it before it loads its logs, starts it once they are open, and stops it before they are closed. Each
 // shard has a ShardScrubber for its logs; all of them share the rate. See docs/internals/scrubbing.md.

@@ -13,7 +13,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "replicas/other_replica.h"
+#include "replicas/peer_replica.h"
 #include "replicas/replica_shard.h"
 #include "runtime/scope.h"
 #include "storage/log_repair.h"

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
-#include "storage/segment_examination.h"
+#include "storage/segment_verification.h"
 
 namespace moldau::replicas {
 

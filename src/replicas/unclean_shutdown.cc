@@ -9,9 +9,9 @@
 #include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
 #include "replicas/directory_set.h"
-#include "replicas/other_replica.h"
+#include "replicas/peer_replica.h"
 #include "replication/follower_replica.h"
-#include "storage/segment_examination.h"
+#include "storage/segment_verification.h"
 
 namespace moldau::replicas {
 

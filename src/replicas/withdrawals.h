@@ -5,7 +5,7 @@
 // restarts. Once the replica is intact again, its real directory is reassigned. The ShardRepairer and the
 // ReplicaFetcher do the repair.
 //
-// Owned by the node. Each shard checks its own replicas once a second. See docs/internals/damage.md.
+// Owned by the node. Each shard checks its own replicas once a second. See docs/internals/corruption.md.
 #pragma once
 
 #include <atomic>

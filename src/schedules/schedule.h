@@ -9,7 +9,7 @@
 
 #include "protocol/messages/describe_producers_response.h"
 #include "schedules/backlog.h"
-#include "schedules/pace.h"
+#include "schedules/pacer.h"
 
 namespace moldau::schedules {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 #include "security/acl_match.h"
 
 namespace moldau::security {

@@ -4,7 +4,7 @@
 // allowed by a prefixed ACL.
 #include <benchmark/benchmark.h>
 
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 #include "security/acl_authorizer.h"
 
 namespace moldau::security {

@@ -5,7 +5,7 @@
 
 #include <random>
 
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 #include "security/acl_match.h"
 
 namespace moldau::security {

@@ -1,7 +1,7 @@
 #include "security/acl_match.h"
 
 #include "base/ip_address.h"
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 
 namespace moldau::security {
 

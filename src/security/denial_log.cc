@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/readable.h"
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 #include "protocol/api_table.h"
 
 namespace moldau::security {

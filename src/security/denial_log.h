@@ -8,7 +8,7 @@
 #include <functional>
 #include <string>
 
-#include "base/line_limit.h"
+#include "base/log_rate_limiter.h"
 #include "security/authorizer.h"
 
 namespace moldau::security {

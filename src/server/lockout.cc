@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "metadata/acl_terms.h"
+#include "metadata/acl_codes.h"
 #include "security/acl_authorizer.h"
 #include "security/acl_match.h"
 

@@ -4,7 +4,7 @@
 #include "base/mutant.h"
 #include "broker/create_missing_topics.h"
 #include "broker/write_markers.h"
-#include "coordinators/coordinator_places.h"
+#include "coordinators/coordinator_lookup.h"
 #include "metadata/cluster_features.h"
 #include "metadata/config/retired_settings.h"
 #include "protocol/topic_name.h"

@@ -143,7 +143,7 @@ class Log {
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
   [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
 
-  // --- corruption (log_damage.cc, docs/internals/scrubbing.md) ---
+  // --- corruption (log_corruption.cc, docs/internals/scrubbing.md) ---
   // Reads and verifies a whole segment, quarantines corrupt ranges and rebuilds invalid indexes. Returns false if it
   // was canceled or the segment was concurrently removed.
   runtime::task<log_result<bool>> verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options);
@@ -152,7 +152,7 @@ class Log {
   // Whether any range may be quarantined.
   [[nodiscard]] bool has_corruption() const { return has_corruption_; }
 
-  // Replica-level corruption state and its description. Persists across restarts. See docs/internals/damage.md.
+  // Replica-level corruption state and its description. Persists across restarts. See docs/internals/corruption.md.
   [[nodiscard]] const LogCorruption& corruption() const { return state_.corruption; }
   [[nodiscard]] const std::string& corruption_reason() const { return state_.corruption_reason; }
   void record_corruption(LogCorruption flags, std::string reason) {
@@ -305,7 +305,7 @@ class Log {
   log_result<> check_producers(PreparedAppend& prepared, AppendOrigin origin, uint64_t guard, int transaction_version);
   runtime::task<> record_offset_gaps(const Held& held, const PreparedAppend& prepared);
 
-  // log_recall.cc
+  // log_producer_reload.cc
   [[nodiscard]] bool may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) const;
   runtime::task<log_result<>> reload_producer_batches(const Held& held, ProducerId id);
 
@@ -334,7 +334,7 @@ class Log {
   runtime::task<log_result<std::optional<OffsetLookupResult>>> search_checked(SegmentPtr segment, uint32_t position,
                                                                               int64_t timestamp_ms, Offset start);
 
-  // log_damage.cc
+  // log_corruption.cc
   void review_trust(const SegmentPtr& segment);
   runtime::task<> check_in_background(SegmentPtr segment);
   runtime::task<log_result<>> check_skimmed_batches();

@@ -2,7 +2,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "protocol/legacy_batch.h"
-#include "storage/leader_check.h"
+#include "storage/leader_validator.h"
 #include "storage/log.h"
 #include "storage/manifest.h"
 #include "storage/prepared_append.h"

@@ -1,6 +1,6 @@
 // Checks for offset gaps between segments after recovery. Compaction leaves legitimate gaps, in which case the segment
 // matches its manifest entry. Any other gap is either a torn tail from a power loss or corruption. See
-// docs/internals/damage.md.
+// docs/internals/corruption.md.
 #include <algorithm>
 #include <utility>
 

@@ -24,7 +24,7 @@ class LogLoader {
   runtime::task<log_result<Offset>> load();
 
  private:
-  // log_leftovers.cc
+  // log_temp_files.cc
   runtime::task<log_result<>> remove_temp_files();
   runtime::task<log_result<>> finish_swaps(const std::vector<SegmentFileName>& swaps);
   runtime::task<log_result<>> read_metadata_files();
@@ -48,7 +48,7 @@ class LogLoader {
   runtime::task<log_result<bool>> is_gap_corruption(SegmentPtr segment, Offset next_base);
   // The first manifest is written after the second segment is created.
   [[nodiscard]] bool may_be_in_first_roll() const;
-  // log_kill.cc: recovery after a process crash without a reboot. Reads only the tail of the last segment.
+  // log_tail_recovery.cc: recovery after a process crash without a reboot. Reads only the tail of the last segment.
   runtime::task<log_result<>> recover_after_process_crash();
   runtime::task<log_result<RecoveryOutcome>> recover_tail(SegmentPtr last);
   runtime::task<log_result<Segment::ResumePoint>> scan_headers(SegmentPtr last, Segment::ResumePoint from);

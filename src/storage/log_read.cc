@@ -1,5 +1,5 @@
 // The read path maps an offset to a file range. Nothing is copied, and only batch headers are parsed. Bytes are
-// verified the first time they are read after the log is opened (log_damage.cc).
+// verified the first time they are read after the log is opened (log_corruption.cc).
 #include <algorithm>
 
 #include "base/mutant.h"

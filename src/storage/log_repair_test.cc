@@ -9,7 +9,7 @@
 #include "base/rounds_for_test.h"
 #include "protocol/record_batch.h"
 #include "storage/log_for_test.h"
-#include "storage/segment_examination.h"
+#include "storage/segment_verification.h"
 
 namespace moldau::storage::test {
 namespace {

@@ -1,5 +1,5 @@
 // Validates a log against its manifest and seal (seal.h) at startup. Data that can be derived from the records is
-// rebuilt. Anything that only another replica can restore is recorded as corruption. See docs/internals/damage.md.
+// rebuilt. Anything that only another replica can restore is recorded as corruption. See docs/internals/corruption.md.
 #include <algorithm>
 #include <span>
 #include <utility>

@@ -8,7 +8,7 @@
 #include "storage/log_directory.h"
 #include "storage/log_for_test.h"
 #include "storage/seal.h"
-#include "storage/segment_examination.h"
+#include "storage/segment_verification.h"
 
 namespace moldau::storage::test {
 namespace {

@@ -3,7 +3,7 @@
 //
 // The steps are the same as for compaction, so a crash at any point leaves either the old segment or all the new ones.
 // Each piece is written as `.cleaned`, and the pieces are renamed to `.swap` from last to first. Then the old segment
-// is deleted and the pieces are renamed into place (see remove_temp_files in log_leftovers.cc).
+// is deleted and the pieces are renamed into place (see remove_temp_files in log_temp_files.cc).
 #include <algorithm>
 #include <cerrno>
 

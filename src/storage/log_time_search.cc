@@ -4,7 +4,7 @@
 
 #include "base/mutant.h"
 #include "protocol/legacy_batch.h"
-#include "protocol/record_places.h"
+#include "protocol/record_timestamp_iterator.h"
 #include "runtime/shard.h"
 #include "storage/log.h"
 

@@ -1,4 +1,4 @@
-// Keeps a log's `moldau.manifest` (seal.h) consistent while its segments change. See docs/internals/damage.md.
+// Keeps a log's `moldau.manifest` (seal.h) consistent while its segments change. See docs/internals/corruption.md.
 #pragma once
 
 #include <span>

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "storage/damage_check.h"
+#include "storage/corruption_check.h"
 #include "storage/log_for_test.h"
 
 namespace moldau::storage::test {

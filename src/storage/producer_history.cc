@@ -24,8 +24,8 @@ task<log_result<>> ProducerHistory::write_snapshot(const Held& held, bool sync) 
   // Without a snapshot file, last_snapshot_ is the log start offset, which preserves no state for producers whose
   // records were deleted.
   if (at <= last_snapshot_ && (!snapshots_.empty() || is_empty())) co_return log_result<>{};
-  // Recovery after a process crash rebuilds the transaction index only from the snapshot offset (log_kill.cc), so
-  // earlier entries must be written first.
+  // Recovery after a process crash rebuilds the transaction index only from the snapshot offset (log_tail_recovery.cc),
+  // so earlier entries must be written first.
   if (!segments_.empty()) {
     Segment& active = *segments_.rbegin()->second;
     if (active.transactions().has_unwritten())

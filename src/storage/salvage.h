@@ -2,7 +2,7 @@
 //
 // Works on both Apache Kafka and Moldau directories. Runs as a task on any shard; the caller must ensure that the
 // directory is not in use (see lock_parent_log_dir). Segments are read in full and verified as by the scrubber
-// (segment_examination.h).
+// (segment_verification.h).
 #pragma once
 
 #include <functional>

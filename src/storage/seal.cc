@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "base/checksummed_text.h"
 #include "base/crc32c.h"
-#include "base/words.h"
+#include "base/token_reader.h"
 
 namespace moldau::storage {
 

@@ -3,7 +3,7 @@
 //
 // `moldau.manifest`, in a partition directory, describes the segments. `.moldau_seal`, in a log directory, records each
 // log's offsets every few seconds. `moldau.end` records the exact log end offset of a partition with few in-sync
-// replicas. This header only encodes and decodes them. See docs/internals/damage.md.
+// replicas. This header only encodes and decodes them. See docs/internals/corruption.md.
 #pragma once
 
 #include <cstdint>

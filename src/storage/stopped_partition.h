@@ -6,7 +6,7 @@
 #include "storage/open_files.h"
 #include "storage/producer_state.h"
 #include "storage/salvage.h"
-#include "storage/segment_examination.h"
+#include "storage/segment_verification.h"
 
 namespace moldau::storage {
 

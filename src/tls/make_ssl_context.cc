@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "tls/cipher_suites.h"
-#include "tls/doubts.h"
+#include "tls/config_warnings.h"
 #include "tls/load_stores.h"
 #include "tls/verify_chain.h"
 

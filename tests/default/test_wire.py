@@ -1,7 +1,7 @@
 """Sends the raw frames of the golden vectors to a node, each on a new connection, and compares the responses with
 Apache Kafka's.
 
-The frames form one conversation: earlier requests affect later responses. tests/data/wire_left_out lists the
+The frames form one conversation: earlier requests affect later responses. tests/data/wire_skipped lists the
 skipped frames and the reasons.
 """
 import base64
@@ -73,7 +73,7 @@ def prepare(world):
 def conversation():
     """Returns the description of the node that recorded the vectors, and the frames to send."""
     recorder, *frames = map(json.loads, (BUILD / "vectors" / "wire.jsonl").read_text().splitlines())
-    skipped = re.compile("|".join(p for p in (DATA / "wire_left_out").read_text().splitlines() if p and not p.startswith("#")))
+    skipped = re.compile("|".join(p for p in (DATA / "wire_skipped").read_text().splitlines() if p and not p.startswith("#")))
     return recorder, [frame for frame in frames if not frame.get("nodeDied")
                       and not any(map(skipped.search, (frame["case"], f"{frame['case']} on the {frame['listener']}")))]
 

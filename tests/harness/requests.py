@@ -129,4 +129,4 @@ def end_txn_error(port, transactional_id, producer):
 def decoded(tools, port, api, version, body):
     """Sends a flexible-version request. Returns the response as decoded by Kafka's own classes."""
     response = bytes(4) + send_request(port, api, version, b"\0" + body)  # the header ends with an empty tagged field section
-    return json.loads(tools.run("DecodeAnswers", stdin=f"{api} {version} {response.hex()}\n").ok())
+    return json.loads(tools.run("DecodeResponses", stdin=f"{api} {version} {response.hex()}\n").ok())

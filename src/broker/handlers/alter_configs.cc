@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/config_access.h"
-#include "broker/named_twice.h"
-#include "broker/refuse_unusable_configs.h"
+#include "broker/duplicate_keys.h"
 #include "broker/reply.h"
 #include "broker/schedule_access.h"
+#include "broker/validate_broker_configs.h"
 #include "metadata/config/config_value.h"
 #include "replicas/directory_set.h"
 

@@ -1,7 +1,7 @@
 // AlterPartitionReassignments (KIP-455): moves partitions to other brokers. (Moves between the directories of one
 // broker are AlterReplicaLogDirs.)
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 

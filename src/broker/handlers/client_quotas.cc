@@ -1,6 +1,6 @@
 // DescribeClientQuotas and AlterClientQuotas (KIP-546). For quota enforcement, see broker/metered_request.h.
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 #include "metadata/describe_client_quotas.h"

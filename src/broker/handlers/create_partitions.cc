@@ -1,7 +1,7 @@
 // CreatePartitions: handled by the controller. The response is sent once the new partitions are visible on every shard.
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
-#include "broker/named_twice.h"
+#include "broker/call_controller.h"
+#include "broker/duplicate_keys.h"
 #include "broker/reply.h"
 
 namespace moldau::broker {

@@ -1,8 +1,8 @@
 // CreateTopics: handled by the controller. The response is sent once the new partitions are visible on every shard.
 // CREATE on the cluster authorizes any topic. The new topic's configs are returned only with DESCRIBE_CONFIGS.
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
-#include "broker/named_twice.h"
+#include "broker/call_controller.h"
+#include "broker/duplicate_keys.h"
 #include "broker/reply.h"
 #include "broker/schedule_access.h"
 

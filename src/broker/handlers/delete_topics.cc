@@ -1,8 +1,8 @@
 // DeleteTopics: handled by the controller. The response is sent once every shard has released the partitions. DELETE on
 // the cluster authorizes any topic. The response never reveals a topic that the caller may not describe.
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
-#include "broker/named_twice.h"
+#include "broker/call_controller.h"
+#include "broker/duplicate_keys.h"
 #include "broker/reply.h"
 
 namespace moldau::broker {

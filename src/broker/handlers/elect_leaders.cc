@@ -1,6 +1,6 @@
 // ElectLeaders (KIP-183, KIP-460): preferred leader election, or unclean election for leaderless partitions.
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 

@@ -10,7 +10,7 @@
 #include "broker/leader_hint.h"
 #include "broker/metered_request.h"
 #include "broker/reply.h"
-#include "replicas/other_replica.h"
+#include "replicas/peer_replica.h"
 
 namespace moldau::broker {
 

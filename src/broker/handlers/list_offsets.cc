@@ -6,7 +6,7 @@
 #include "broker/reply.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
-#include "replicas/other_replica.h"
+#include "replicas/peer_replica.h"
 
 namespace moldau::broker {
 

@@ -3,7 +3,7 @@
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 #include "broker/reply.h"
-#include "groups/error_replies.h"
+#include "groups/error_responses.h"
 
 namespace moldau::broker {
 

@@ -4,8 +4,8 @@
 #include "broker/api_shard.h"
 #include "broker/group_request.h"
 #include "broker/reply.h"
-#include "groups/error_replies.h"
-#include "groups/offset_fetch_shape.h"
+#include "groups/error_responses.h"
+#include "groups/offset_fetch_versions.h"
 
 namespace moldau::broker {
 

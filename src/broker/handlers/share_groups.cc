@@ -5,10 +5,10 @@
 #include <iterator>
 
 #include "broker/api_handlers.h"
+#include "broker/duplicate_limiter.h"
 #include "broker/group_request.h"
 #include "broker/handlers/set_error.h"
 #include "broker/partition_requests.h"
-#include "broker/repeats.h"
 #include "protocol/messages/alter_share_group_offsets_request.h"
 #include "protocol/messages/alter_share_group_offsets_response.h"
 #include "protocol/messages/delete_share_group_offsets_request.h"

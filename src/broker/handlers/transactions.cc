@@ -3,7 +3,7 @@
 #include "broker/broker.h"
 #include "broker/create_missing_topics.h"
 #include "broker/reply.h"
-#include "coordinators/coordinator_places.h"
+#include "coordinators/coordinator_lookup.h"
 #include "protocol/messages/add_offsets_to_txn_request.h"
 #include "protocol/messages/add_offsets_to_txn_response.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"

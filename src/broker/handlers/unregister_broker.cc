@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 

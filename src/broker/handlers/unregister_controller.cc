@@ -1,6 +1,6 @@
 // UnregisterController: removes a decommissioned controller from the metadata.
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 

@@ -1,6 +1,6 @@
 // UpdateFeatures (KIP-584): updates finalized feature levels.
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/reply.h"
 
 namespace moldau::broker {

@@ -2,7 +2,7 @@
 #include <set>
 
 #include "broker/api_handlers.h"
-#include "broker/ask_controller.h"
+#include "broker/call_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 #include "metadata/describe_scram_credentials.h"

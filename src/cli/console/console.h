@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "admin/pages.h"
+#include "admin/page_handler.h"
 #include "server/node.h"
 
 namespace moldau::cli::console {

@@ -2,7 +2,7 @@
 // user.
 #pragma once
 
-#include "cli/console/question.h"
+#include "cli/console/api_request.h"
 
 namespace moldau::cli::console {
 

@@ -18,7 +18,7 @@
 #include "protocol/legacy_batch.h"
 #include "storage/compaction/cleaned_transactions.h"
 #include "storage/compaction/offset_map.h"
-#include "storage/compaction/record_walk.h"
+#include "storage/compaction/raw_record.h"
 #include "storage/error.h"
 
 namespace moldau::storage {

@@ -3,11 +3,11 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/mutant.h"
-#include "storage/compaction/map_building.h"
+#include "storage/compaction/offset_map_builder.h"
 #include "storage/compaction/segment_groups.h"
 #include "storage/compaction/segment_reader.h"
 #include "storage/run_file.h"
-#include "storage/segment_examination.h"
+#include "storage/segment_verification.h"
 
 namespace moldau::storage {
 

@@ -5,7 +5,7 @@
 
 #include "storage/file_names.h"
 #include "storage/log.h"
-#include "storage/model/log_story_for_test.h"
+#include "storage/model/log_scenario_for_test.h"
 
 namespace moldau::storage::test {
 

@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "base/rounds_for_test.h"
-#include "storage/model/log_story_for_test.h"
+#include "storage/model/log_scenario_for_test.h"
 
 namespace moldau::storage::test {
 namespace {

@@ -6,7 +6,7 @@
 #include "storage/file_names.h"
 #include "storage/future_log.h"
 #include "storage/log.h"
-#include "storage/model/log_story_for_test.h"
+#include "storage/model/log_scenario_for_test.h"
 #include "storage/partition_directory.h"
 
 namespace moldau::storage::test {

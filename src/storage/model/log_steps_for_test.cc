@@ -6,7 +6,7 @@
 
 #include "protocol/batch_builder.h"
 #include "storage/log.h"
-#include "storage/model/log_story_for_test.h"
+#include "storage/model/log_scenario_for_test.h"
 #include "storage/run_file.h"
 
 namespace moldau::storage::test {

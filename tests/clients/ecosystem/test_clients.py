@@ -7,7 +7,7 @@ import sys
 
 from tests.clients.ecosystem import install
 from tests.clients.ecosystem.catalog import KEYS, not_tried, program
-from tests.clients.ecosystem.outside import offsets
+from tests.clients.ecosystem.committed_offsets import offsets
 from tests.harness import apache_kafka, clients
 from tests.harness.checks import TIMEOUT, equal
 from tests.harness.clients import Record

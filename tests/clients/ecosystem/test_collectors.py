@@ -9,7 +9,7 @@ import urllib.request
 from tests.clients.ecosystem import install
 from tests.clients.ecosystem.catalog import not_tried, program
 from tests.clients.ecosystem.daemons import daemon
-from tests.clients.ecosystem.outside import offsets
+from tests.clients.ecosystem.committed_offsets import offsets
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Librdkafka
 from tests.harness.records import committed_size, create_topics

@@ -7,7 +7,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 
 from tests.clients.ecosystem import install
 from tests.clients.ecosystem.catalog import not_tried, program
-from tests.clients.ecosystem.outside import offsets
+from tests.clients.ecosystem.committed_offsets import offsets
 from tests.harness.checks import TIMEOUT, check, equal
 from tests.harness.clients import Librdkafka
 

@@ -31,7 +31,7 @@ def test_invalid_requests(world):
     """Invalid requests of every version get Apache Kafka's errors and write nothing."""
     world.create("wrong-after", 2)
     with world.transcript("transactions_wrong") as t:
-        t.run("WrongTransactions", "wrong-after")
+        t.run("InvalidTransactions", "wrong-after")
 
 
 def test_invalid_requests_with_transaction_version_0(world):
@@ -39,7 +39,7 @@ def test_invalid_requests_with_transaction_version_0(world):
     world.create("wrong-before", 2)
     use_old_transactions(world)
     with world.transcript("transactions_wrong_before") as t:
-        t.run("WrongTransactions", "wrong-before")
+        t.run("InvalidTransactions", "wrong-before")
 
 
 def test_open_transaction_is_not_hanging(world):

@@ -1,5 +1,5 @@
 """After moves between log directories, Apache Kafka opens Moldau's directories, and Moldau opens them again."""
-from tests.faults.directories.test_refusals import expect_start, check_port_conflicts
+from tests.faults.directories.test_startup_failures import expect_start, check_port_conflicts
 from tests.harness.checks import check, equal
 from tests.harness.clients import Librdkafka, Record
 from tests.harness.directories import log_dirs, node_with_directories, with_target, reassign, wait_until_done

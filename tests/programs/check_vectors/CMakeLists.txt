@@ -5,4 +5,4 @@ add_dependencies(check_vectors vectors)
 target_include_directories(check_vectors PRIVATE ${CMAKE_SOURCE_DIR}/tests/programs)
 target_link_libraries(check_vectors PRIVATE moldau_protocol_json moldau_client moldau_groups moldau_metadata moldau_storage
                                             Boost::json OpenSSL::Crypto)
-target_compile_definitions(check_vectors PRIVATE MOLDAU_LEFT_OUT_LIST="${CMAKE_CURRENT_SOURCE_DIR}/left_out.list")
+target_compile_definitions(check_vectors PRIVATE MOLDAU_SKIP_LIST="${CMAKE_CURRENT_SOURCE_DIR}/skipped.list")

@@ -14,7 +14,7 @@
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
-#include "protocol/record_places.h"
+#include "protocol/record_timestamp_iterator.h"
 
 namespace moldau::vectors {
 

@@ -35,7 +35,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   const std::filesystem::path directory = argv[1];
-  moldau::vectors::Report report(moldau::vectors::read_skip_list(MOLDAU_LEFT_OUT_LIST));
+  moldau::vectors::Report report(moldau::vectors::read_skip_list(MOLDAU_SKIP_LIST));
   for (const std::string& file : files_of(directory)) {
     if (report.skips_file(file)) continue;
     if (const Kind* kind = kind_of(file)) {

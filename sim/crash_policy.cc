@@ -1,0 +1,46 @@
+#include "crash_policy.h"
+
+#include <algorithm>
+
+namespace moldau::sim {
+
+// Whether a later incarnation of the broker is in the ISR of every partition it hosts.
+static bool is_in_sync(const metadata::MetadataImage& image, int32_t id, int64_t crashed_epoch) {
+  const metadata::Broker* broker = image.find_broker(id);
+  if (broker == nullptr || broker->fenced || broker->epoch <= crashed_epoch) return false;
+  for (const auto& [name, topic] : image.topics_by_name)
+    for (const metadata::Partition& partition : topic->partitions)
+      if (partition.has_replica(id) && std::ranges::find(partition.isr, id) == partition.isr.end()) return false;
+  return true;
+}
+
+void CrashPolicy::remove_recovered() {
+  metadata::MetadataImagePtr image;
+  for (const Server* controller : controllers_) {
+    metadata::MetadataImagePtr known = controller->metadata();
+    if (known != nullptr && (image == nullptr || known->offset > image->offset)) image = std::move(known);
+  }
+  if (image == nullptr) return;
+  std::erase_if(crashes_,
+                [&](const auto& entry) { return is_in_sync(*image, entry.first, entry.second.broker_epoch); });
+}
+
+bool CrashPolicy::permit(const Server& broker, bool loses_records) {
+  remove_recovered();
+  for (const auto& [id, crash] : crashes_)
+    if (id != broker.id && (loses_records || crash.lost_records)) return false;
+  Crash& crash = crashes_.try_emplace(broker.id, Crash{-1, false}).first->second;
+  crash.broker_epoch = std::max(crash.broker_epoch, broker.broker_epoch());
+  crash.lost_records = crash.lost_records || loses_records;
+  return true;
+}
+
+bool CrashPolicy::permit_all(const std::vector<Server*>& brokers, const Server& victim) {
+  if (!std::ranges::all_of(brokers, [](const Server* broker) { return broker->machine.is_running(); })) return false;
+  if (!permit(victim, true)) return false;
+  for (const Server* broker : brokers)
+    if (broker->id != victim.id) crashes_.insert_or_assign(broker->id, Crash{broker->broker_epoch(), false});
+  return true;
+}
+
+}  // namespace moldau::sim

@@ -1,0 +1,185 @@
+#include "sweep/sweep_cluster.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "client/nodes.h"
+#include "client/reassignments.h"
+#include "client/topics.h"
+
+namespace moldau::sim {
+
+using Role = Situation::Role;
+using State = Situation::State;
+
+static int next_node(int id) { return id % static_cast<int>(node_ids.size()) + 1; }
+
+// --- building history ---
+
+void SweepCluster::prepare(int restarts) {
+  for (const int id : node_ids) nodes_.start(id);
+  await_all();
+  ledger_.open();
+  write_rounds(1);
+  for (const char* topic : {"__consumer_offsets", "__transaction_state", "__share_group_state"})
+    configure(topic, {"internal.segment.bytes", "700"});
+  write_rounds(5);
+  for (int i = 0; i < restarts; ++i)
+    for (const int id : node_ids) {
+      nodes_.stop(id);
+      older_[id] = copy_files(nodes_.machine(id).disk, volume_path);
+      nodes_.start(id);
+      await_all();
+      write_rounds(2);
+    }
+  ledger_.delete_records_before(25);
+  ledger_.write_once();  // after the deletion: a replica that starts there has no earlier producer state
+  // Let the cleaner remove the existing tombstones. Later ones are retained.
+  nodes_.run_for(8 * second_us);
+  configure(compacted_topic, {"delete.retention.ms", std::nullopt});
+  controller_ = active_controller();
+  leader_ = next_node(controller_);
+  for (const int id : {next_node(leader_), leader_}) {
+    make_leader(id);
+    write_rounds(2);
+  }
+  ledger_.check_leaders();
+  ledger_.check_replicas();
+  // Let the checkpoints and cleaners catch up, so that only the last round is newer than their state.
+  nodes_.run_for(12 * second_us);
+  write_rounds(1);
+  ledger_.leave_transaction_open();
+  nodes_.run_for(second_us / 10);
+}
+
+std::map<int, Files> SweepCluster::stop_and_copy_volumes() {
+  std::map<int, Files> volumes;
+  for (const int id : node_ids) {
+    nodes_.stop(id);
+    volumes[id] = copy_files(nodes_.machine(id).disk, volume_path);
+  }
+  return volumes;
+}
+
+// --- operator actions ---
+
+void SweepCluster::configure(const std::string& topic, client::ConfigChange change) {
+  nodes_.retry_until_ok("a config change",
+                        [&] { return problem_of(client_.call(client::alter_topic_configs, topic, {change}, false)); });
+}
+
+void SweepCluster::write_rounds(int count) {
+  for (int i = 0; i < count; ++i) ledger_.write_round();
+}
+
+void SweepCluster::await_all() {
+  for (const int id : node_ids)
+    nodes_.retry_until_ok("a node to be in sync or report an actionable error",
+                          [&] { return nodes_.is_out_of_service(id) ? "" : nodes_.out_of_sync_reason(id); });
+}
+
+void SweepCluster::restart(int id) {
+  nodes_.stop(id);
+  nodes_.start(id);
+  await_all();
+}
+
+int SweepCluster::active_controller() {
+  int id = -1;
+  nodes_.retry_until_ok("an active controller", [&] {
+    const auto quorum = client_.call(client::describe_quorum);
+    if (quorum) id = quorum->leader_id;
+    return problem_of(quorum);
+  });
+  return id;
+}
+
+// Makes the node the leader of every partition.
+void SweepCluster::make_leader(int id) {
+  nodes_.retry_until_ok("a preferred leader election", [&]() -> std::string {
+    if (nodes_.is_out_of_service(id)) return "";
+    if (std::string lag = nodes_.out_of_sync_reason(id); !lag.empty()) return lag;
+    std::vector<client::NewReplicas> reassignments;
+    std::vector<client::TopicPartition> partitions;
+    const metadata::MetadataImagePtr image = nodes_.metadata();
+    for (const auto& [name, topic] : image->topics_by_name) {
+      if (topic->partitions.front().leader == id) continue;
+      partitions.push_back({topic->name, 0});
+      reassignments.push_back({partitions.back(), std::vector{id, next_node(id), next_node(next_node(id))}});
+    }
+    if (partitions.empty()) return "";
+    if (const auto reassigned = client_.call(client::reassign, reassignments); !reassigned)
+      return problem_of(reassigned);
+    const auto elected = client_.call(client::elect_leaders, client::Election::preferred, partitions);
+    return fmt::format("node {} does not lead {} {}", id, partitions.front().topic, problem_of(elected));
+  });
+}
+
+// Triggers up to two elections. The node need not win, because it may no longer be able to vote.
+void SweepCluster::make_active_controller(int id) {
+  for (int attempt = 0; attempt < 2 && !nodes_.is_out_of_service(id); ++attempt) {
+    const int active = active_controller();
+    if (active == id) return;
+    restart(active);
+  }
+}
+
+// --- running a case ---
+
+void SweepCluster::enter(Situation situation) {
+  situation_ = situation;
+  victim_ = situation.role == Role::follower            ? next_node(leader_)
+            : situation.role == Role::active_controller ? controller_
+                                                        : leader_;
+  nodes_.set_victim(victim_);
+  const auto stop_node = [&](int id) { situation.state == State::killed ? nodes_.kill(id) : nodes_.stop(id); };
+  if (situation.role == Role::last_to_stop)
+    for (const int id : {next_node(victim_), next_node(next_node(victim_))}) stop_node(id);
+  if (situation.state != State::running) stop_node(victim_);
+  // A killed node restarts immediately, while it still holds its roles. A stopped node misses some writes.
+  if (situation.state != State::stopped || situation.role == Role::last_to_stop) return;
+  ledger_.create_topic("meanwhile", 2);
+  write_rounds(1);
+}
+
+// Makes the victim the leader if the cluster considers it eligible, and runs all checks.
+void SweepCluster::verify_victim() {
+  await_all();
+  make_leader(victim_);
+  ledger_.spot_check();
+  ledger_.resend_last_batches();
+  ledger_.drain_share_group();
+  ledger_.abort_open_transaction();
+  ledger_.check_leaders();
+  write_rounds(1);
+  ledger_.check_replicas();
+}
+
+std::string SweepCluster::corrupt_and_verify(const Corruption* corruption) {
+  if (corruption != nullptr) inject(*corruption, nodes_.machine(victim_));
+  nodes_.start(victim_);
+  if (situation_.role == Role::last_to_stop) nodes_.run_for(second_us);
+  for (const int id : node_ids) nodes_.start(id);
+  if (situation_.state == State::running) {
+    ledger_.spot_check();
+    verify_victim();
+    // Many files are read only at startup.
+    if (!nodes_.is_out_of_service(victim_)) restart(victim_);
+  }
+  verify_victim();
+  const bool is_partition_file =
+      corruption != nullptr && corruption->path.contains("-0") && !corruption->path.contains("__cluster");
+  if (!is_partition_file) {
+    make_active_controller(victim_);
+    write_rounds(1);
+    ledger_.check_replicas();
+  }
+  nodes_.retry_until_ok("a reported problem to clear or persist",
+                        [&] { return nodes_.is_out_of_service(victim_) ? "" : nodes_.reported_problem(); });
+  return nodes_.reported_problem();
+}
+
+}  // namespace moldau::sim

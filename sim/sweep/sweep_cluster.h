@@ -1,0 +1,71 @@
+// SweepCluster: a cluster with some history, and the steps of one sweep case in it.
+//
+// prepare() populates the cluster, enter() brings it into the situation under test, and corrupt_and_verify() injects
+// the corruption and checks the guarantees. The caller forks between these steps, so that all cases share the earlier
+// ones. Each step may throw InvariantViolation. Never destroyed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "client/topics.h"
+#include "corruption/corruption.h"
+#include "sweep/blocking_client.h"
+#include "sweep/ledger.h"
+#include "sweep/three_nodes.h"
+
+namespace moldau::sim {
+
+struct Situation {
+  // The leader leads all partitions and is not the active controller. It is also the last to stop.
+  enum class Role : uint8_t { leader, follower, active_controller, last_to_stop };
+  enum class State : uint8_t { stopped, killed, running };
+  Role role;
+  State state;
+};
+
+class SweepCluster {
+ public:
+  SweepCluster(std::string name, uint64_t seed)
+      : nodes_(seed), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
+
+  // Restarts each node `restarts` times along the way, which bumps the epochs.
+  void prepare(int restarts);
+
+  [[nodiscard]] runtime::simulated::World& world() { return nodes_.world; }
+  // Stops the cluster, and returns the volume of each node.
+  [[nodiscard]] std::map<int, Files> stop_and_copy_volumes();
+
+  void enter(Situation situation);
+  // The node to be corrupted, its current files, and an older copy of them.
+  [[nodiscard]] int victim() const { return victim_; }
+  [[nodiscard]] Files files() const { return copy_files(nodes_.machine(victim_).disk, volume_path); }
+  [[nodiscard]] const Files& older_files() const { return older_.at(victim_); }
+
+  // Returns the victim's reported problem if it cannot rejoin, or an empty string if it is back in sync. A null
+  // `corruption` runs the control case.
+  [[nodiscard]] std::string corrupt_and_verify(const Corruption* corruption);
+
+ private:
+  void configure(const std::string& topic, client::ConfigChange change);
+  void write_rounds(int count);
+  void await_all();
+  void restart(int id);
+  void make_leader(int id);
+  void make_active_controller(int id);
+  [[nodiscard]] int active_controller();
+  void verify_victim();
+
+  ThreeNodes nodes_;
+  BlockingClient client_;
+  Ledger ledger_;
+  std::map<int, Files> older_;
+  int leader_ = 0;
+  int controller_ = 0;
+  Situation situation_{};
+  int victim_ = 0;
+};
+
+}  // namespace moldau::sim

@@ -1,0 +1,34 @@
+#include "admin/cross_origin.h"
+
+#include <fmt/format.h>
+
+namespace moldau::admin {
+
+HttpResponse error_response(const HttpRequest& request, int status, std::string_view message, std::string_view advice) {
+  if (!request.is_for_api()) return {.status = status, .body = fmt::format("error: {}\n{}.\n", message, advice)};
+  return {.status = status,
+          .content_type = "application/json",
+          .body = fmt::format(R"({{"error":"{}","advice":"{}"}})", message, advice)};
+}
+
+std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& names) {
+  // With DNS rebinding, a page resolves its own host name to this node and becomes same-origin. API requests are always
+  // checked, so the API does not depend on browser detection.
+  const bool is_known_host = names.contains(request.host) || parse_ip_address(request.host);
+  if (!is_known_host && (request.is_from_browser || request.is_for_api()))
+    return error_response(request, 421, "unknown host name in the Host header",
+                          "Use the node's IP address, or add the name to moldau.http.allowed.hosts");
+
+  // Another port on the same host counts as `same-site`. Following a link to a page is still allowed.
+  const bool is_cross_origin = request.fetch_site == "cross-site" || request.fetch_site == "same-site";
+  if (is_cross_origin && (request.fetch_destination != "document" || request.is_for_api()))
+    return error_response(request, 403, "cross-origin requests are not allowed", "Open the URL directly in a new tab");
+
+  const bool is_typed_url = request.fetch_site == "none";
+  const bool needs_header = !request.is_read_only() || (request.is_from_browser && !is_typed_url);
+  if (request.is_for_api() && needs_header && !request.has_csrf_header)
+    return error_response(request, 403, "the X-Moldau header is missing", "Send X-Moldau: 1 with each request");
+  return std::nullopt;
+}
+
+}  // namespace moldau::admin

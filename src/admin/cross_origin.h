@@ -1,0 +1,26 @@
+// Cross-origin protection. Prevents third-party web pages, running in a browser that can reach the HTTP port, from
+// reading responses (DNS rebinding) or triggering requests (cross-site request forgery). Performs no I/O.
+//
+// Probes and scrapers are not browsers, and may use any Host header.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "admin/http_request.h"
+#include "admin/http_response.h"
+
+namespace moldau::admin {
+
+// The lowercase host names that browsers may use for this node. IP addresses are always allowed.
+using HostNames = std::set<std::string, std::less<>>;
+
+// Returns an error response if the request may come from another origin: 421 for an unknown Host header, otherwise 403.
+[[nodiscard]] std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& names);
+
+// Builds an error response: JSON under /api/, otherwise plain text. `message` and `advice` must not need JSON escaping.
+[[nodiscard]] HttpResponse error_response(const HttpRequest& request, int status, std::string_view message,
+                                          std::string_view advice);
+
+}  // namespace moldau::admin

@@ -1,0 +1,46 @@
+#include "admin/http_response.h"
+
+#include "admin/metric_aliases.h"
+#include "admin/metrics_text.h"
+#include "admin/process_metrics.h"
+
+namespace moldau::admin {
+
+bool is_monitoring_path(std::string_view target) {
+  const std::string_view path = target.substr(0, target.find('?'));
+  return path == "/health" || path == "/ready" || path == "/metrics";
+}
+
+std::optional<Detail> scrape_detail(std::string_view method, std::string_view target) {
+  if ((method != "GET" && method != "HEAD") || target.substr(0, target.find('?')) != "/metrics") return std::nullopt;
+  if (target.ends_with("?by=partition")) return Detail::partitions;
+  if (target.ends_with("?by=topic")) return Detail::topics;
+  return Detail::automatic;
+}
+
+HttpResponse handle_http_request(std::string_view method, std::string_view target, MetricsSource& source,
+                                 std::string_view version) {
+  if (method != "GET" && method != "HEAD") return {.status = 405, .body = "Only GET and HEAD are supported.\n"};
+  const std::string_view path = target.substr(0, target.find('?'));
+  if (path == "/health") {
+    const std::vector<std::string> failures = source.failures();
+    HttpResponse response = failures.empty() ? HttpResponse{.body = "ok\n"} : HttpResponse{.status = 503};
+    for (const std::string& failure : failures) response.body += "failed: " + failure + "\n";
+    for (const std::string& problem : source.problems()) response.body += "problem: " + problem + "\n";
+    return response;
+  }
+  if (path == "/ready") {
+    const MetricsSource::Readiness readiness = source.readiness();
+    if (readiness.is_ready) return {.body = "ready\n"};
+    return {.status = 503, .body = "not ready: " + readiness.reason + "\n"};
+  }
+  if (const auto detail = scrape_detail(method, target)) {
+    std::vector<MetricFamily> families = source.collect(*detail);
+    merge_metrics(families, process_metrics(version));
+    add_metric_aliases(families);
+    return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(families)};
+  }
+  return {.status = 404, .body = "Not found. Available paths: /health, /ready, /metrics.\n"};
+}
+
+}  // namespace moldau::admin

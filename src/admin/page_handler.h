@@ -1,0 +1,20 @@
+// PageHandler: serves the HTTP paths other than health checks and metrics, such as the console.
+#pragma once
+
+#include <functional>
+
+#include "admin/http_request.h"
+#include "admin/http_response.h"
+
+namespace moldau::admin {
+
+class PageHandler {
+ public:
+  virtual ~PageHandler() = default;
+
+  // Must call `respond` exactly once, from any thread, possibly later. Runs on the server's thread and must not block.
+  using ResponseCallback = std::move_only_function<void(HttpResponse)>;
+  virtual void handle(HttpRequest request, ResponseCallback respond) = 0;
+};
+
+}  // namespace moldau::admin

@@ -1,0 +1,52 @@
+// RejectionLog counts and logs connections that are closed because of client input. Each kind of rejection or
+// authentication failure is logged once per minute per client and listener; base/log_rate_limiter.h bounds the output.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/log_rate_limiter.h"
+#include "base/metrics.h"
+
+namespace moldau::broker {
+
+enum class RejectionKind : uint8_t {
+  frame_size,
+  tls,
+  http,
+  header,
+  unknown_api,
+  unsupported_version,
+  malformed_request,
+  memory,
+  slow,
+  unanswered,
+  authentication
+};
+inline constexpr size_t rejection_kind_count = 11;
+
+struct Rejection {
+  RejectionKind kind = RejectionKind::malformed_request;
+  std::string detail;  // the log message
+};
+
+[[nodiscard]] std::string_view rejection_kind_name(RejectionKind kind);
+
+// Tracks the rejections on one shard.
+class RejectionLog {
+ public:
+  explicit RejectionLog(MetricRegistry& metrics);
+  // `peer`: the client's address.
+  void count(const Rejection& rejection, std::string_view listener, std::string_view peer);
+  // Counts an authentication failure; count() logs it.
+  void count_authentication_failure(const std::string& listener, const std::string& mechanism);
+
+ private:
+  MetricRegistry& metrics_;
+  std::array<Counter*, rejection_kind_count> counters_{};
+  LogRateLimiter limit_;
+};
+
+}  // namespace moldau::broker

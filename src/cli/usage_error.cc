@@ -1,0 +1,115 @@
+#include "cli/usage_error.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+
+namespace moldau::cli {
+
+namespace {
+
+// Returns the innermost command that was parsed.
+const CLI::App& innermost(const CLI::App& app) {
+  const CLI::App* current = &app;
+  while (!current->get_subcommands().empty()) current = current->get_subcommands().front();
+  return *current;
+}
+
+// "moldau topic create"
+std::string path_of(const CLI::App& app) {
+  return app.get_parent() == nullptr ? app.get_name() : path_of(*app.get_parent()) + " " + app.get_name();
+}
+
+// "topic create: ", or nothing for the program itself, whose name starts every message anyway.
+std::string prefix_of(const CLI::App& app) {
+  if (app.get_parent() == nullptr) return "";
+  const std::string path = path_of(app);
+  return path.substr(path.find(' ') + 1) + ": ";
+}
+
+// Returns the first non-option argument after the command name.
+std::string argument_after(const CLI::App& command, const std::vector<std::string>& args) {
+  auto it = command.get_parent() == nullptr ? args.begin() : std::ranges::find(args, command.get_name());
+  if (it != args.end()) it = std::find_if(it + 1, args.end(), [](const auto& arg) { return !arg.starts_with('-'); });
+  return it == args.end() ? "" : *it;
+}
+
+std::string missing_command_message(const CLI::App& command, const std::vector<std::string>& args) {
+  std::vector<std::string> names;
+  for (const CLI::App* subcommand : command.get_subcommands({})) names.push_back(subcommand->get_name());
+  const std::string arg = argument_after(command, args);
+  return fmt::format("{}{}; available: {}", prefix_of(command),
+                     arg.empty() ? "missing command" : fmt::format("unknown command '{}'", arg),
+                     fmt::join(names, ", "));
+}
+
+// Reports the first argument that was not consumed by any option or positional parameter.
+std::string unexpected(const CLI::App& command, const std::vector<std::string>& args) {
+  const CLI::App* root = &command;
+  while (root->get_parent() != nullptr) root = root->get_parent();
+  const std::vector<std::string> unparsed = root->remaining(true);
+  const auto first = std::ranges::find_if(
+      args, [&unparsed](const auto& arg) { return std::ranges::find(unparsed, arg) != unparsed.end(); });
+  const std::string arg = first == args.end() ? "" : *first;
+  if (arg.starts_with('-') && arg.size() > 1)
+    return fmt::format("{}unknown option {}", prefix_of(command), arg.substr(0, arg.find('=')));
+  return fmt::format("{}unexpected argument '{}'", prefix_of(command), arg);
+}
+
+// Rewrites "--count: Value -1 not in range 0.000000 to 17976..." without the limits of a double.
+std::string out_of_range(const std::string& raw_message) {
+  constexpr std::string_view before_value = ": Value ";
+  constexpr std::string_view before_range = " not in range ";
+  const size_t value = raw_message.find(before_value);
+  const size_t range = raw_message.find(before_range);
+  if (value == std::string::npos || range == std::string::npos) return raw_message;
+  const std::string name = raw_message.substr(0, value);
+  const std::string input = raw_message.substr(value + before_value.size(), range - value - before_value.size());
+  const std::string bounds = raw_message.substr(range + before_range.size());
+  double number = 0;
+  if (!CLI::detail::lexical_cast(input, number)) return fmt::format("{}: '{}' is not a number", name, input);
+  if (bounds.size() > 40) return fmt::format("{}: {} is too small", name, input);
+  return fmt::format("{}: {} is out of range ({})", name, input, bounds);
+}
+
+std::string missing(const CLI::App& command, const std::string& name) {
+  return name.starts_with('-') ? fmt::format("{}missing option {}", prefix_of(command), name)
+                               : fmt::format("{}missing argument '{}'", prefix_of(command), name);
+}
+
+std::string message_of(const CLI::ParseError& error, const CLI::App& command, const std::vector<std::string>& args) {
+  const std::string raw_message = error.what();
+  const std::string name = raw_message.substr(0, raw_message.find(':'));
+  switch (static_cast<CLI::ExitCodes>(error.get_exit_code())) {
+    case CLI::ExitCodes::RequiredError:
+      if (!command.get_subcommands({}).empty()) return missing_command_message(command, args);
+      return missing(command, raw_message.substr(0, raw_message.find(" is required")));
+    case CLI::ExitCodes::ExtrasError:
+      return unexpected(command, args);
+    case CLI::ExitCodes::ArgumentMismatch:
+      return raw_message.find("At Most") == std::string::npos ? fmt::format("{} needs a value", name)
+                                                              : fmt::format("{} was given more than once", name);
+    case CLI::ExitCodes::ConversionError:
+      if (constexpr std::string_view start = "Could not convert: "; raw_message.starts_with(start)) {
+        const size_t equals = raw_message.find(" = ");
+        return fmt::format("{}: '{}' is not a number", raw_message.substr(start.size(), equals - start.size()),
+                           raw_message.substr(equals + 3));
+      }
+      return raw_message;
+    case CLI::ExitCodes::ValidationError:
+      return out_of_range(raw_message);
+    default:
+      return raw_message;
+  }
+}
+
+}  // namespace
+
+UsageError to_usage_error(const CLI::ParseError& error, const CLI::App& app, const std::vector<std::string>& args) {
+  const CLI::App& command = innermost(app);
+  return {.message = message_of(error, command, args), .command = path_of(command)};
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,25 @@
+// Determines whether a group is stalled at an offset although it has members and unconsumed records.
+#pragma once
+
+#include <optional>
+
+#include "doctor/cluster_snapshot.h"
+
+namespace moldau::doctor {
+
+// Whether the partition is assigned to a member of the group.
+[[nodiscard]] bool is_assigned(const GroupSnapshot& group, const client::TopicPartition& partition);
+
+struct ConsumerStall {
+  int64_t since_ms = -1;  // the stall may be older if it began before the window
+  size_t rejoins = 0;     // number of times members left and rejoined since then
+  // The max.poll.interval.ms value if poll timeouts caused most rejoins, otherwise 0.
+  int64_t exceeded_poll_interval_ms = 0;
+};
+
+[[nodiscard]] std::optional<ConsumerStall> find_consumer_stall(const ClusterSnapshot& snapshot,
+                                                               const GroupSnapshot& group,
+                                                               const client::TopicPartition& partition,
+                                                               const ReadPosition& position);
+
+}  // namespace moldau::doctor

@@ -1,0 +1,156 @@
+// LogScenario drives one partition's log on a simulated machine with two log directories, in lockstep with a NaiveLog.
+//
+// A scenario is a series of process runs. Each run opens the log as a node would (using its location, the checkpoints
+// and the kind of the previous shutdown), compares it with the model, and takes random steps, comparing again after
+// each. It ends with a clean shutdown, a process crash or a power loss, either between steps or during one. All choices
+// derive from the seed. One object spans all runs; per-process state is held in coroutine frames and is lost with the
+// process.
+//
+// - log_scenario_for_test.cc: runs and shutdowns.
+// - log_opening_for_test.cc: startup and recovery checks.
+// - log_steps_for_test.cc, log_maintenance_steps_for_test.cc: the steps.
+// - log_checks_for_test.cc: invariants checked after each step.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <string>
+
+#include "runtime/simulated/world.h"
+#include "storage/model/naive_log_for_test.h"
+#include "storage/open_files.h"
+
+namespace moldau::storage {
+class Log;
+}
+
+namespace moldau::storage::test {
+
+using runtime::Environment;
+using runtime::task;
+
+// Whether a compacted batch is as expected. Its delete horizon may be later by up to the duration of the round.
+[[nodiscard]] bool matches_cleaned(const NaiveBatch& found, const NaiveBatch& expected);
+
+class LogScenario {
+ public:
+  explicit LogScenario(uint64_t seed);
+  LogScenario(const LogScenario&) = delete;
+
+  // Runs for `steps` steps, or until the first gtest failure.
+  void run(int steps);
+
+  [[nodiscard]] int steps() const { return steps_; }
+  // Returns the most recent steps, oldest first, and the command that reproduces them.
+  [[nodiscard]] std::string describe() const;
+
+ private:
+  enum class Shutdown : uint8_t { clean, kill, power_loss };
+  // The log's entries in the log directory's checkpoint files.
+  struct Checkpoint {
+    Offset recovery_point{0};
+    Offset log_start{0};
+  };
+  // Effects that the current step may already have had if the process dies during it.
+  struct InProgress {
+    Bytes batch;                          // being appended; the log assigns its offset and timestamp
+    std::optional<Offset> truncate_to;    // truncation target
+    std::optional<Offset> new_log_start;  // new log start offset
+    CleanedBatches cleaned;               // some batches may already be compacted
+  };
+
+  // --- runs ---
+  task<void> run_process(Environment& environment, int steps);
+  void end_process();
+  void trace(std::string message);
+  task<void> trace_layout(std::string message);
+  int64_t pick(int64_t bound) { return static_cast<int64_t>(random_.below(static_cast<uint64_t>(bound))); }
+  [[nodiscard]] LogOptions options_of(int directory, const std::string& name);
+  [[nodiscard]] int64_t now_ms() const { return environment_->wall_clock_ms(); }
+
+  // --- opening ---
+  task<void> open();
+  task<void> open_future_log();
+  task<void> discard(std::shared_ptr<Log> log);
+  task<void> reconcile();
+  task<void> sync_all();
+  void reconcile_producers();
+  void expect_found(const std::vector<NaiveBatch>& found, bool is_opening);
+
+  // --- steps ---
+  task<void> step();
+  task<void> append();
+  task<void> retry();
+  task<void> end_transaction();
+  task<void> write(Bytes batch, AppendOrigin origin = AppendOrigin::client, int transaction_version = -1);
+  void move_high_watermark();
+  task<void> roll();
+  task<void> flush();
+  task<void> commit();
+  task<void> fail();
+  task<void> truncate();
+  task<void> delete_records();
+  task<void> retention();
+  task<void> clean();
+  task<void> begin_move();
+  task<void> copy();
+  task<void> promote();
+  void advance_clock();
+  void write_checkpoint();
+  // Advances the clock until no deadline is close enough for the step's own duration to affect the outcome.
+  void skip_deadlines(const std::vector<int64_t>& deadlines_ms);
+
+  // --- checks ---
+  task<std::vector<NaiveBatch>> read_all_batches();
+  task<std::vector<NaiveBatch>> consume(ReadIsolation isolation);
+  task<void> check();
+  task<void> check_all();
+  task<void> check_read();
+  task<void> check_time();
+  void check_offsets();
+  void check_producers();
+  [[nodiscard]] bool matches_producer(const NaiveProducer& producer, const ProducerEntry* entry) const;
+
+  const uint64_t seed_;
+  runtime::simulated::Random random_;
+  runtime::simulated::World world_;
+  runtime::simulated::Node& node_;
+  LogConfig config_;
+  uint64_t replay_limit_bytes_;
+  std::array<int64_t, 16> weights_;  // by step kind
+  bool fills_disk_;                  // appends occasionally hit a full disk
+
+  NaiveLog naive_;
+  std::vector<NaiveBatch> removed_;  // deleted by retention; a power loss may restore them if the checkpoint allows
+  std::array<Checkpoint, 2> checkpoints_;
+  std::array<bool, 2> has_failed_{};  // log directories that failed in the previous run
+  int current_dir_ = 0;               // index of the current log directory
+  Offset durable_{0};                 // records below this offset must survive a power loss
+  Offset clean_to_{0};                // the cleaner's checkpoint
+  Offset min_truncation_offset_{0};   // compaction relied on transaction outcomes below this offset
+  std::set<ProducerId> retired_;      // producers that no longer write
+  Offset batches_cached_from_{0};     // from this offset, each producer's last five batches are cached
+  Offset epochs_known_from_{0};
+  int32_t leader_epoch_ = 0;
+  int64_t values_ = 0;
+  int names_ = 0;
+
+  // State of the current run:
+  Environment* environment_ = nullptr;
+  OpenFiles* open_files_ = nullptr;
+  std::shared_ptr<Log> log_;
+  std::shared_ptr<Log> future_log_;
+  InProgress in_progress_;
+  Shutdown last_shutdown_ = Shutdown::clean;
+  Shutdown next_shutdown_ = Shutdown::clean;
+  bool crashes_mid_step_ = false;
+  bool injects_failure_ = false;  // inject an I/O error after the last step
+  bool is_idle_ = false;
+  bool is_in_last_step_ = false;
+
+  int steps_ = 0;
+  int run_number_ = 0;
+  std::vector<std::string> trace_;
+};
+
+}  // namespace moldau::storage::test
