@@ -42,15 +42,19 @@ function(moldau_library name libraries hot)
   endforeach()
 endfunction()
 
-# moldau_module(NAME [LONG_TESTS] [NO_SANITIZED_TESTS] [LIBRARIES ...] [TEST_LIBRARIES ...] [SOURCES ...] [EXCLUDE REGEX]):
-#   moldau_NAME  the library of SOURCES and of all sources below src/NAME, but those that EXCLUDE matches
-#   NAME_test    of the *_test.cc. They are optimized only if they are LONG_TESTS, which run for seconds. With
-#                NO_SANITIZED_TESTS it is left out of the builds with a sanitizer
-#   X_fuzz       of each X_fuzz.cc, and the test corpus.X_fuzz, which runs it on its corpus
-#   NAME_bench   of the *_bench.cc, which is built when it is named
-function(moldau_module name)
+# moldau_module(DIRECTORY [LONG_TESTS] [NO_SANITIZED_TESTS] [LIBRARIES ...] [TEST_LIBRARIES ...] [SOURCES ...] [EXCLUDE REGEX])
+# defines these targets, where NAME is the last component of DIRECTORY:
+#   moldau_NAME  a library of SOURCES and the sources under src/DIRECTORY, except nested modules and matches of EXCLUDE
+#   NAME_test    the *_test.cc files; optimized only with LONG_TESTS, and omitted from sanitizer builds with NO_SANITIZED_TESTS
+#   X_fuzz       one per X_fuzz.cc, and the test corpus.X_fuzz, which runs it on its corpus
+#   NAME_bench   the *_bench.cc files; built only on request
+# Declare a nested module before its parent.
+function(moldau_module directory)
+  get_filename_component(name ${directory} NAME)
   cmake_parse_arguments(arg "LONG_TESTS;NO_SANITIZED_TESTS" "EXCLUDE" "LIBRARIES;TEST_LIBRARIES;SOURCES" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${directory}/*.cc)
+  list(REMOVE_ITEM sources ${moldau_claimed_sources})
+  set(moldau_claimed_sources ${moldau_claimed_sources} ${sources} PARENT_SCOPE)
   foreach(kind test fuzz bench)
     set(${kind}_sources ${sources})
     list(FILTER ${kind}_sources INCLUDE REGEX "_${kind}\\.cc$")

@@ -1,7 +1,7 @@
 #include "fuzz/batches.h"
 
-#include "delivery/record_times.h"
 #include "protocol/batch_builder.h"
+#include "schedules/delivery/record_times.h"
 
 namespace moldau::sim::fuzz {
 

@@ -1,8 +1,8 @@
 #include "broker/create_missing_topics.h"
 
 #include "base/log.h"
-#include "delivery/journal_entry.h"
 #include "protocol/topic_name.h"
+#include "schedules/delivery/journal_entry.h"
 
 namespace moldau::broker {
 

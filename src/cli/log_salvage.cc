@@ -11,7 +11,7 @@
 #include "cli/context.h"
 #include "cli/progress.h"
 #include "cli/units.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "runtime/real/environment.h"
 #include "storage/salvage.h"
 

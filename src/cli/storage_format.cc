@@ -11,7 +11,7 @@
 #include "cli/config_file.h"
 #include "cli/context.h"
 #include "cli/format_storage.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "runtime/real/environment.h"
 
 namespace moldau::cli {

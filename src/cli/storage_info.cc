@@ -10,7 +10,7 @@
 #include "cli/config_file.h"
 #include "cli/context.h"
 #include "cli/table.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 
 namespace moldau::cli {
 

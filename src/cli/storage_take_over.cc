@@ -10,8 +10,8 @@
 #include "cli/commands.h"
 #include "cli/config_file.h"
 #include "cli/context.h"
-#include "raft/format.h"
-#include "raft/quorum_state.h"
+#include "quorum/raft/format.h"
+#include "quorum/raft/quorum_state.h"
 #include "runtime/real/disk_file_system.h"
 
 namespace moldau::cli {

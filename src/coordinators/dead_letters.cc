@@ -2,13 +2,13 @@
 
 #include <fmt/format.h>
 
-#include "delivery/record_times.h"
 #include "metadata/group_settings.h"
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
 #include "protocol/record_timestamp_iterator.h"
+#include "schedules/delivery/record_times.h"
 
 namespace moldau::coordinators {
 

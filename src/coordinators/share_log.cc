@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "delivery/record_times.h"
-#include "delivery/schedule_producer.h"
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
+#include "schedules/delivery/record_times.h"
+#include "schedules/delivery/schedule_producer.h"
 #include "storage/batch_scanner.h"
 #include "storage/compaction/key_hash.h"
 

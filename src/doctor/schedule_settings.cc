@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "client/dead_letter.h"
-#include "delivery/record_times.h"
 #include "metadata/config/topic_config.h"
+#include "schedules/delivery/record_times.h"
 
 namespace moldau::doctor {
 

@@ -18,7 +18,7 @@
 #include "quorum/broker_watch.h"
 #include "quorum/follower_fetches.h"
 #include "quorum/metadata_state.h"
-#include "raft/quorum.h"
+#include "quorum/raft/quorum.h"
 #include "runtime/periodic_work.h"
 
 namespace moldau::quorum {

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "client/connection.h"
-#include "raft/observer.h"
+#include "quorum/raft/observer.h"
 #include "runtime/environment.h"
 #include "runtime/scope.h"
 

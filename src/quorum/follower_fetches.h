@@ -15,7 +15,7 @@
 #include "protocol/messages/fetch_snapshot_request.h"
 #include "protocol/messages/fetch_snapshot_response.h"
 #include "quorum/metadata_log.h"
-#include "raft/quorum.h"
+#include "quorum/raft/quorum.h"
 
 namespace moldau::quorum {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "raft/observer.h"
+#include "quorum/raft/observer.h"
 #include "runtime/task.h"
 
 namespace moldau::quorum {

@@ -6,8 +6,8 @@
 
 #include <string>
 
+#include "quorum/raft/quorum.h"
 #include "quorum/voter_peers.h"
-#include "raft/quorum.h"
 
 namespace moldau::quorum {
 

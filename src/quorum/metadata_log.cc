@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "protocol/legacy_batch.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "storage/batch_scanner.h"
 #include "storage/checkpoints.h"
 #include "storage/corruption_check.h"

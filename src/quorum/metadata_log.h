@@ -11,12 +11,12 @@
 #include <string>
 #include <vector>
 
-#include "raft/fetch_position.h"
-#include "raft/metadata_batch.h"
-#include "raft/observer.h"
-#include "raft/quorum.h"
-#include "raft/quorum_state.h"
-#include "raft/snapshot_file.h"
+#include "quorum/raft/fetch_position.h"
+#include "quorum/raft/metadata_batch.h"
+#include "quorum/raft/observer.h"
+#include "quorum/raft/quorum.h"
+#include "quorum/raft/quorum_state.h"
+#include "quorum/raft/snapshot_file.h"
 #include "storage/log.h"
 #include "storage/open_files.h"
 

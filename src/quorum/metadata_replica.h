@@ -14,7 +14,7 @@
 #include "quorum/controller_connection.h"
 #include "quorum/leader_watch.h"
 #include "quorum/metadata_state.h"
-#include "raft/observer.h"
+#include "quorum/raft/observer.h"
 
 namespace moldau::quorum {
 

@@ -6,9 +6,9 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "metadata/image_changes.h"
+#include "quorum/raft/format.h"
+#include "quorum/raft/quorum.h"
 #include "quorum/snapshots.h"
-#include "raft/format.h"
-#include "raft/quorum.h"
 
 namespace moldau::quorum {
 

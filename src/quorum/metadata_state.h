@@ -14,8 +14,8 @@
 #include "metadata/loader.h"
 #include "quorum/metadata_log.h"
 #include "quorum/metadata_publisher.h"
+#include "quorum/raft/log_history.h"
 #include "quorum/sealed_progress.h"
-#include "raft/log_history.h"
 #include "runtime/signal.h"
 
 namespace moldau::quorum {

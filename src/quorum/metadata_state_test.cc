@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "quorum/follower_fetches.h"
-#include "raft/metadata_batch.h"
+#include "quorum/raft/metadata_batch.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"
 

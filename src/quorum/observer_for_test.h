@@ -6,8 +6,8 @@
 #include "protocol/messages/fetch_response.h"
 #include "protocol/messages/fetch_snapshot_request.h"
 #include "protocol/messages/fetch_snapshot_response.h"
-#include "raft/metadata_batch.h"
-#include "raft/snapshot_file.h"
+#include "quorum/raft/metadata_batch.h"
+#include "quorum/raft/snapshot_file.h"
 #include "server/node_for_test.h"
 
 namespace moldau::quorum {

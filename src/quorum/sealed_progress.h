@@ -1,4 +1,4 @@
-// SealedProgress: keeps a controller's `.moldau_voter` (raft/voter_seal.h) up to date.
+// SealedProgress: keeps a controller's `.moldau_voter` (quorum/raft/voter_seal.h) up to date.
 //
 // Offsets are written after the log is flushed, but are not synced: a power loss leaves older values, which are still
 // valid lower bounds. Owned by the MetadataState; runs on the quorum shard.
@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "raft/voter_seal.h"
+#include "quorum/raft/voter_seal.h"
 #include "runtime/file.h"
 
 namespace moldau::quorum {

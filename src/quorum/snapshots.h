@@ -6,7 +6,7 @@
 #include "metadata/image.h"
 #include "metadata/metadata_record.h"
 #include "quorum/metadata_log.h"
-#include "raft/log_history.h"
+#include "quorum/raft/log_history.h"
 
 namespace moldau::quorum {
 

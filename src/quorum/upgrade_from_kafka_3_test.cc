@@ -2,7 +2,7 @@
 // --release-version 4.3` upgrades all features in one request, including kraft.version.
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::quorum {

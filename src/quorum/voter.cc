@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "protocol/topic_name.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 
 namespace moldau::quorum {
 

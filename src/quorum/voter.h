@@ -21,9 +21,9 @@
 #include "quorum/active_controller.h"
 #include "quorum/leader_watch.h"
 #include "quorum/membership.h"
+#include "quorum/raft/observer.h"
 #include "quorum/voter_changes.h"
 #include "quorum/voter_peers.h"
-#include "raft/observer.h"
 
 namespace moldau::quorum {
 

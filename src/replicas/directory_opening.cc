@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "metadata/finalized_levels.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "replicas/directory_set.h"
 
 namespace moldau::replicas {

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "controller/local_node.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "replicas/replicas.h"
 #include "storage/log.h"
 #include "storage/log_directory.h"

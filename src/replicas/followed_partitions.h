@@ -2,7 +2,7 @@
 //
 // A ReplicaFetcher, possibly on another shard, calls exchange() between fetches. This applies the leader's response to
 // the logs and returns the fetch session updates. It visits only partitions that have changed. The logic that
-// interprets a response is in replication/follower_replica.h.
+// interprets a response is in replicas/replication/follower_replica.h.
 //
 // Owned by ReplicaFetchers, and used on the partitions' shard.
 #pragma once
@@ -18,7 +18,7 @@
 #include "protocol/messages/list_offsets_request.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
-#include "replication/follower_replica.h"
+#include "replicas/replication/follower_replica.h"
 
 namespace moldau::replicas {
 

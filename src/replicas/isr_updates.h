@@ -9,7 +9,7 @@
 
 #include "quorum/controller_channel.h"
 #include "replicas/replicas.h"
-#include "replication/leader_replica.h"
+#include "replicas/replication/leader_replica.h"
 #include "runtime/periodic_work.h"
 
 namespace moldau::replicas {

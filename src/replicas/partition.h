@@ -1,7 +1,7 @@
 // Partition: this broker's replica of a partition, with its log, its role, and the requests waiting on it.
 //
 // A thin layer over storage::Log: it maps the log's results to Kafka's response fields and wakes waiting requests. As
-// leader, it advances the high watermark as the ISR replicates (replication/leader_replica.h). With
+// leader, it advances the high watermark as the ISR replicates (replicas/replication/leader_replica.h). With
 // moldau.durable.acks, the local log counts only up to its flushed offset, so that records are neither visible nor
 // acknowledged before they can survive a power loss. As follower, it receives records from a ReplicaFetcher.
 //
@@ -20,7 +20,7 @@
 #include "replicas/commit_waiters.h"
 #include "replicas/fetch_watch.h"
 #include "replicas/partition_context.h"
-#include "replication/leader_replica.h"
+#include "replicas/replication/leader_replica.h"
 #include "runtime/keyed_mutex.h"
 #include "storage/group_commit.h"
 #include "storage/log.h"

@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "base/metrics.h"
+#include "replicas/replication/leader_replica.h"
 #include "replicas/replication_throttle.h"
-#include "replication/leader_replica.h"
 #include "storage/tail_cache.h"
 
 namespace moldau::replicas {

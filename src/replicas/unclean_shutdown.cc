@@ -10,7 +10,7 @@
 #include "protocol/legacy_batch.h"
 #include "replicas/directory_set.h"
 #include "replicas/peer_replica.h"
-#include "replication/follower_replica.h"
+#include "replicas/replication/follower_replica.h"
 #include "storage/segment_verification.h"
 
 namespace moldau::replicas {

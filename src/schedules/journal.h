@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "delivery/journal_entry.h"
+#include "schedules/delivery/journal_entry.h"
 #include "schedules/partition_client.h"
 #include "schedules/source.h"
 

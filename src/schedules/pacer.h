@@ -4,7 +4,7 @@
 // Only delivered records count, so other producers to the target cannot starve the lanes. Owned by a Schedule.
 #pragma once
 
-#include "delivery/offset_set.h"
+#include "schedules/delivery/offset_set.h"
 #include "schedules/partition_client.h"
 
 namespace moldau::schedules {

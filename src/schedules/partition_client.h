@@ -6,8 +6,8 @@
 #include <functional>
 #include <optional>
 
-#include "delivery/schedule_producer.h"
 #include "schedules/context.h"
+#include "schedules/delivery/schedule_producer.h"
 
 namespace moldau::schedules {
 

@@ -5,10 +5,10 @@
 #include <map>
 #include <memory>
 
-#include "delivery/due_records.h"
-#include "delivery/schedule_producer.h"
 #include "replicas/partition.h"
 #include "schedules/context.h"
+#include "schedules/delivery/due_records.h"
+#include "schedules/delivery/schedule_producer.h"
 
 namespace moldau::schedules {
 

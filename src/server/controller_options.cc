@@ -1,8 +1,8 @@
 #include "server/controller_options.h"
 
 #include "controller/local_node.h"
-#include "raft/format.h"
-#include "raft/snapshot_file.h"
+#include "quorum/raft/format.h"
+#include "quorum/raft/snapshot_file.h"
 #include "replicas/directory_set.h"
 
 namespace moldau::server {

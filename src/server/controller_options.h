@@ -4,7 +4,7 @@
 #include "controller/controller.h"
 #include "metadata/config/load_node_config.h"
 #include "metadata/new_cluster.h"
-#include "raft/quorum.h"
+#include "quorum/raft/quorum.h"
 #include "replicas/directory_set.h"
 #include "replicas/replicas.h"
 #include "runtime/environment.h"

@@ -8,7 +8,7 @@
 #include "metadata/cluster_features.h"
 #include "metadata/config/retired_settings.h"
 #include "protocol/topic_name.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "replicas/closing.h"
 #include "replicas/directory_set.h"
 #include "replicas/incarnation.h"

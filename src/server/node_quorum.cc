@@ -8,7 +8,7 @@
 #include "protocol/messages/describe_cluster_response.h"
 #include "protocol/topic_name.h"
 #include "quorum/controller_connection.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "replicas/apply_metadata.h"
 #include "replicas/directory_set.h"
 #include "server/controller_options.h"

@@ -2,8 +2,8 @@
 // with a corrected config can still open it.
 #include <map>
 
-#include "raft/format.h"
-#include "raft/snapshot_file.h"
+#include "quorum/raft/format.h"
+#include "quorum/raft/snapshot_file.h"
 #include "server/node_for_test.h"
 
 namespace moldau::server {

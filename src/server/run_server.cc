@@ -3,7 +3,7 @@
 #include <cstring>
 
 #include "base/log.h"
-#include "raft/format.h"
+#include "quorum/raft/format.h"
 #include "runtime/real/environment.h"
 #include "runtime/real/resource_limits.h"
 #include "runtime/signal.h"

@@ -1,0 +1,21 @@
+// Test support: metadata directories written by Apache Kafka (tests/data/vectors/metadata), and directory ids.
+#pragma once
+
+#include <string>
+
+#include "base/uuid.h"
+#include "quorum/raft/snapshot_file.h"
+
+namespace moldau::raft {
+
+std::string vector_file(const std::string& name);
+Snapshot snapshot_of(const std::string& name);
+
+inline constexpr auto first_checkpoint = "00000000000000000000-0000000000.checkpoint";
+inline constexpr auto first_segment = "00000000000000000000.log";
+
+inline Uuid id(std::string_view text) { return Uuid::parse(text).value(); }
+inline constexpr auto directory_one = "AAAAAAAAAAEAAAAAAAAAAQ";
+inline constexpr auto directory_two = "AAAAAAAAAAIAAAAAAAAAAg";
+
+}  // namespace moldau::raft

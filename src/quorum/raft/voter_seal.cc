@@ -1,0 +1,45 @@
+#include "quorum/raft/voter_seal.h"
+
+#include <fmt/format.h>
+
+#include "base/checksummed_text.h"
+#include "base/mutant.h"
+#include "base/token_reader.h"
+
+namespace moldau::raft {
+
+std::string write_voter_seal(const VoterSeal& seal) {
+  constexpr size_t sector_bytes = 512;
+  const size_t text_bytes = sector_bytes - with_checksum("").size() - 1;
+  std::string text = fmt::format("version 0\ncreated.ns {}\nflushed {}\ncommitted {}\n", seal.created_ns,
+                                 seal.flushed_end.value(), seal.committed_end.value());
+  const std::string state = seal.state ? write_quorum_state(*seal.state) : "";
+  if (text.size() + state.size() <= text_bytes) text += state;  // unless there are dozens of voters
+  text.resize(text_bytes, ' ');
+  return with_checksum(text + "\n");
+}
+
+std::optional<VoterSeal> read_voter_seal(std::string_view file) {
+  TokenReader tokens(without_checksum(file).value_or(""));
+  const auto number_after = [&tokens](std::string_view name) {
+    tokens.expect(name);
+    return tokens.number();
+  };
+  if (number_after("version") != 0) return std::nullopt;
+  VoterSeal seal{number_after("created.ns"), Offset(number_after("flushed")), Offset(number_after("committed")), {}};
+  if (tokens.has_more())
+    if (auto state = read_quorum_state(tokens.token())) seal.state = std::move(*state);
+  if (tokens.failed()) return std::nullopt;
+  return seal;
+}
+
+std::optional<QuorumState> newer_state(const std::optional<QuorumState>& sealed,
+                                       const std::optional<QuorumState>& file_state) {
+  if (!sealed || MOLDAU_MUTANT("quorum-state-believed")) return file_state;
+  if (!file_state) return sealed;
+  if (file_state->leader_epoch != sealed->leader_epoch)
+    return file_state->leader_epoch > sealed->leader_epoch ? file_state : sealed;
+  return sealed->leader_id >= 0 || sealed->voted_id >= 0 ? sealed : file_state;
+}
+
+}  // namespace moldau::raft

@@ -1,0 +1,73 @@
+#include "replicas/replication/follower_replica.h"
+
+#include "base/mutant.h"
+
+namespace moldau::replication {
+
+using protocol::ErrorCode;
+
+static constexpr int64_t initial_backoff_ms = 50;
+
+FetchPosition FollowerReplica::next_fetch(const LogView& log) const {
+  const auto last = log.epochs.latest();
+  return {leader_epoch_, log.end, last ? last->epoch : no_leader_epoch, log.start};
+}
+
+// Logs with the same epoch at an offset are identical up to that offset. A response is therefore still valid if the log
+// end offset and last epoch are unchanged since the request.
+static bool is_same_position(const FetchPosition& a, const FetchPosition& b) {
+  return a.leader_epoch == b.leader_epoch && a.offset == b.offset && a.last_fetched_epoch == b.last_fetched_epoch;
+}
+
+static Truncate truncate(Offset to, const LogView& log) { return {to, std::max<int64_t>(0, log.high_watermark - to)}; }
+
+Step FollowerReplica::on_response(const FetchResult& response, const LogView& log, int64_t now_ms) {
+  if (!is_same_position(response.position, next_fetch(log))) return Ignore{};
+  switch (response.error) {
+    case ErrorCode::none:
+      break;
+    case ErrorCode::offset_out_of_range:
+      return ListLeaderOffsets{};
+    case ErrorCode::fenced_leader_epoch:
+      return AwaitMetadata{};
+    default:
+      return back_off(response.error, now_ms);
+  }
+  failures_ = 0;
+  if (response.diverging_epoch) {
+    const Offset to = truncation_offset(*response.diverging_epoch, log);
+    if (to == log.end && MOLDAU_MUTANT("epoch-led-without-writing-kept")) return Ignore{};
+    return truncate(to, log);
+  }
+  Append step{.leader_high_watermark = response.high_watermark, .leader_log_start = response.log_start};
+  // The leader's log start offset may be in the middle of a batch, but the response contains the whole batch.
+  const bool is_log_obsolete = log.start == log.end || log.end <= response.log_start;
+  if (is_log_obsolete && response.first_batch && *response.first_batch < log.end)
+    step.truncate_fully_at = response.first_batch;
+  return step;
+}
+
+Step FollowerReplica::on_leader_offsets(Offset leader_start, Offset leader_end, const LogView& log, int64_t now_ms) {
+  if (leader_end < log.end) return truncate(leader_end, log);
+  if (leader_start > log.end) return TruncateFully{leader_start};
+  return back_off(ErrorCode::offset_out_of_range, now_ms);  // the leader's log changed in the meantime
+}
+
+BackOff FollowerReplica::back_off(ErrorCode reason, int64_t now_ms) {
+  // Start with a short backoff: followers often fetch a few milliseconds before a new leader learns of its election.
+  const int64_t backoff_ms = std::min(options_.max_backoff_ms, initial_backoff_ms << std::min(failures_, 10));
+  ++failures_;
+  return {now_ms + backoff_ms, reason};
+}
+
+Offset truncation_offset(const EpochEnd& diverging, const LogView& log) {
+  Offset to = std::min(diverging.end_offset, log.end);
+  if (const auto local = log.epochs.end_offset_for(diverging.epoch, log.end)) {
+    // Only an epoch present in both logs ends on a batch boundary in both. If this log lacks the epoch, truncate to the
+    // end of the preceding one; the next response shows how much of that matches (KIP-279).
+    to = local->epoch == diverging.epoch ? std::min(to, local->end_offset) : local->end_offset;
+  }
+  return MOLDAU_MUTANT("follower-truncates-to-high-watermark") ? std::min(to, log.high_watermark) : to;
+}
+
+}  // namespace moldau::replication

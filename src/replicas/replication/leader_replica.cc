@@ -1,0 +1,255 @@
+#include "replicas/replication/leader_replica.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/mutant.h"
+
+namespace moldau::replication {
+
+// How long a lagging follower may go without fetching. A follower that can reach the controller but not this leader
+// would otherwise block all writes until replica.lag.time.max.ms. Matches Kafka's default broker.session.timeout.ms.
+static constexpr int64_t max_fetch_gap_ms = 9000;
+
+using protocol::ErrorCode;
+
+static bool contains(std::span<const int32_t> brokers, int32_t broker) {
+  return std::ranges::find(brokers, broker) != brokers.end();
+}
+
+// Whether the controller would admit the follower to the ISR now (KIP-841). A restarted broker may have lost the
+// records that it fetched before, so the broker epoch in the fetch must match the registration (KIP-903).
+static bool is_eligible(const Follower& follower, const Brokers& brokers) {
+  if (follower.log_end == no_offset || (follower.is_lost && !MOLDAU_MUTANT("damaged-replica-joins-isr"))) return false;
+  const auto registration = brokers.find(follower.broker);
+  if (!registration || registration->is_fenced || registration->is_shutting_down) return false;
+  return follower.broker_epoch == -1 || follower.broker_epoch == registration->epoch;
+}
+
+LeaderReplica::LeaderReplica(LeaderOptions options, const PartitionState& state, Offset log_end, int64_t now_ms)
+    : options_(options), leader_epoch_(state.leader_epoch), epoch_start_(log_end), log_end_(log_end) {
+  apply_state(state, now_ms);
+}
+
+void LeaderReplica::update(const PartitionState& state, int64_t now_ms) {
+  if (state.partition_epoch < partition_epoch_ && !MOLDAU_MUTANT("older-partition-state-taken")) return;
+  MOLDAU_ASSERT_MSG(state.leader_epoch == leader_epoch_, "a new leader epoch needs a new LeaderReplica");
+  // Any change that the controller made after the proposal was sent either is that proposal or invalidates it.
+  const bool is_resolved = state.partition_epoch > partition_epoch_;
+  if (is_resolved || MOLDAU_MUTANT("known-partition-epoch-ends-proposal")) end_proposal();
+  apply_state(state, now_ms);
+}
+
+void LeaderReplica::apply_state(const PartitionState& state, int64_t now_ms) {
+  std::vector<Follower> followers;
+  replication_factor_ = 0;
+  for (const int32_t broker : state.replicas) {
+    if (!contains(state.adding_replicas, broker)) ++replication_factor_;
+    if (broker == options_.broker) continue;
+    const auto known = std::ranges::find(followers_, broker, &Follower::broker);
+    if (known != followers_.end()) {
+      followers.push_back(*known);
+    } else {
+      // Give an ISR member time to send its first fetch.
+      followers.push_back(
+          {.broker = broker, .caught_up_time_ms = contains(state.isr, broker) ? now_ms : Follower::never});
+    }
+  }
+  for (Follower& follower : followers) follower.is_lost = contains(state.lost_replicas, follower.broker);
+  followers_ = std::move(followers);
+  partition_epoch_ = state.partition_epoch;
+  is_recovering_ = state.is_recovering;
+  set_isr(state.isr);
+}
+
+void LeaderReplica::set_isr(std::span<const int32_t> isr) {
+  isr_size_ = 1;
+  for (Follower& follower : followers_) {
+    follower.is_in_isr = contains(isr, follower.broker);
+    if (follower.is_in_isr) ++isr_size_;
+  }
+}
+
+void LeaderReplica::end_proposal() {
+  in_flight_ = InFlight::none;
+  for (Follower& follower : followers_) follower.is_proposed = false;
+}
+
+void LeaderReplica::on_append(Offset log_end, int64_t now_ms) {
+  // A follower starts lagging only when a record that it lacks is appended. An idle partition may not have been fetched
+  // for hours, because incremental fetch sessions omit unchanged partitions (KIP-227).
+  for (Follower& follower : followers_)
+    if (follower.log_end >= log_end_) follower.caught_up_time_ms = now_ms;
+  log_end_ = log_end;
+}
+
+ErrorCode LeaderReplica::on_fetch(const FollowerFetch& fetch, int64_t now_ms, const Brokers& brokers) {
+  const auto follower = std::ranges::find(followers_, fetch.broker, &Follower::broker);
+  if (follower == followers_.end()) return ErrorCode::unknown_leader_epoch;
+  if (fetch.broker_epoch != -1) {
+    const auto registration = brokers.find(fetch.broker);
+    const int64_t known_epoch = std::max(follower->broker_epoch, registration ? registration->epoch : -1);
+    if (fetch.broker_epoch < known_epoch) return ErrorCode::not_leader_or_follower;
+  }
+  // A restarted broker may be far behind. The high watermark must not wait for it just because its previous incarnation
+  // was caught up.
+  if (fetch.broker_epoch != follower->broker_epoch && !follower->is_in_isr)
+    follower->caught_up_time_ms = follower->fetch_time_ms = Follower::never;
+
+  if (fetch.offset >= log_end_) {
+    follower->caught_up_time_ms = now_ms;
+  } else if (fetch.offset >= follower->leader_end) {
+    // It has reached the log end offset as of its previous fetch, which is the best possible under continuous writes.
+    follower->caught_up_time_ms = std::max(follower->caught_up_time_ms, follower->fetch_time_ms);
+  }
+  follower->broker_epoch = MOLDAU_MUTANT("stale-follower-joins-isr") ? -1 : fetch.broker_epoch;
+  follower->log_end = fetch.offset;
+  follower->log_start = fetch.log_start;
+  follower->leader_end = log_end_;
+  follower->confirmed_time_ms = std::exchange(follower->fetch_time_ms, now_ms);
+  return ErrorCode::none;
+}
+
+bool LeaderReplica::is_regression(const FollowerFetch& fetch) const {
+  const auto known = std::ranges::find(followers_, fetch.broker, &Follower::broker);
+  return known != followers_.end() && std::tie(fetch.offset, fetch.log_start, fetch.broker_epoch) <
+                                          std::tie(known->log_end, known->log_start, known->broker_epoch);
+}
+
+bool LeaderReplica::is_isr_at_log_end() const {
+  return std::ranges::all_of(
+      followers_, [this](const Follower& follower) { return !follower.is_in_isr || follower.log_end >= log_end_; });
+}
+
+bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const {
+  if (follower.log_end >= log_end_) return true;
+  const int64_t last_active_ms = std::max(follower.caught_up_time_ms, follower.fetch_time_ms);
+  return now_ms - follower.caught_up_time_ms <= options_.max_lag_ms && now_ms - last_active_ms <= max_fetch_gap_ms;
+}
+
+// --- high watermark ---
+
+bool LeaderReplica::is_under_min_isr(int32_t min_insync_replicas) const {
+  // The controller also counts all replicas when it maintains the ELR.
+  return isr_size_ < std::min(min_insync_replicas, static_cast<int32_t>(followers_.size()) + 1);
+}
+
+// The controller may or may not have accepted the in-flight proposal, so committed records must be on the union of both
+// ISRs (the maximal ISR, KIP-497). Followers that are about to join also count; otherwise they might never catch up
+// with the high watermark.
+bool LeaderReplica::counts_for_high_watermark(const Follower& follower, int64_t now_ms, const Brokers& brokers) const {
+  if (follower.is_in_isr) {
+    const bool is_leaving = in_flight_ != InFlight::none && !follower.is_proposed;
+    return !is_leaving || !MOLDAU_MUTANT("isr-shrink-counts-before-confirmed");
+  }
+  if (follower.is_proposed && !MOLDAU_MUTANT("proposed-member-ignored")) return true;
+  return is_caught_up(follower, now_ms) && is_eligible(follower, brokers);
+}
+
+std::optional<Offset> LeaderReplica::high_watermark(Offset leader_end, int32_t min_insync_replicas, int64_t now_ms,
+                                                    const Brokers& brokers) const {
+  // KIP-966: followers removed from an ISR below min.insync.replicas remain electable through the ELR, so no more
+  // records may be committed without them.
+  if (is_under_min_isr(min_insync_replicas) && !MOLDAU_MUTANT("low-isr-moves-high-watermark")) return std::nullopt;
+  Offset lowest = leader_end;
+  if (MOLDAU_MUTANT("committed-by-the-leader-alone")) return lowest;
+  for (const Follower& follower : followers_)
+    if (follower.log_end < lowest && counts_for_high_watermark(follower, now_ms, brokers)) lowest = follower.log_end;
+  if (lowest == no_offset) return std::nullopt;
+  return lowest;
+}
+
+Offset LeaderReplica::low_watermark(Offset leader_log_start, const Brokers& brokers) const {
+  Offset lowest = leader_log_start;
+  for (const Follower& follower : followers_) {
+    if (follower.log_start >= lowest) continue;
+    const auto registration = brokers.find(follower.broker);
+    if (registration && !registration->is_fenced) lowest = follower.log_start;
+  }
+  return lowest;
+}
+
+// --- ISR ---
+
+std::vector<int32_t> LeaderReplica::isr() const {
+  std::vector<int32_t> members{options_.broker};
+  for (const Follower& follower : followers_)
+    if (follower.is_in_isr) members.push_back(follower.broker);
+  return members;
+}
+
+// A new leader's high watermark may be stale, so a follower must also reach the leader epoch start offset. Otherwise it
+// could join the ISR, and later be elected, without records that the previous leader committed.
+bool LeaderReplica::may_join(const Follower& follower, Offset high_watermark, int64_t now_ms,
+                             const Brokers& brokers) const {
+  const Offset needed =
+      MOLDAU_MUTANT("joins-below-epoch-start") ? high_watermark : std::max(high_watermark, epoch_start_);
+  return follower.log_end >= needed && is_caught_up(follower, now_ms) && is_eligible(follower, brokers);
+}
+
+std::optional<IsrProposal> LeaderReplica::propose(Offset high_watermark, int64_t now_ms, const Brokers& brokers) {
+  if (in_flight_ == InFlight::needs_retry) {
+    in_flight_ = InFlight::sent;
+    return proposal_;
+  }
+  if (in_flight_ != InFlight::none) return std::nullopt;
+
+  const auto belongs_in_isr = [&](const Follower& follower) {
+    return follower.is_in_isr ? is_caught_up(follower, now_ms) : may_join(follower, high_watermark, now_ms, brokers);
+  };
+  const auto membership_changes = [&](const Follower& follower) {
+    return belongs_in_isr(follower) != follower.is_in_isr;
+  };
+  if (!is_recovering_ && std::ranges::none_of(followers_, membership_changes)) return std::nullopt;
+
+  proposal_ = {.leader_epoch = leader_epoch_, .partition_epoch = partition_epoch_, .isr = {{options_.broker, -1}}};
+  for (Follower& follower : followers_) {
+    follower.is_proposed = belongs_in_isr(follower);
+    if (follower.is_proposed) proposal_.isr.push_back({follower.broker, follower.broker_epoch});
+    if (follower.is_proposed && !follower.is_in_isr) ++proposal_.joining;
+    if (follower.is_in_isr && !follower.is_proposed) ++proposal_.leaving;
+  }
+  in_flight_ = InFlight::sent;
+  return proposal_;
+}
+
+ProposalOutcome LeaderReplica::on_proposal_result(const IsrProposal& proposal, const IsrProposalResult& response) {
+  // Every partition change bumps the partition epoch, so the epoch identifies the proposal.
+  if (in_flight_ != InFlight::sent || proposal.partition_epoch != proposal_.partition_epoch)
+    return ProposalOutcome::outdated;
+
+  switch (response.error) {
+    case ErrorCode::none:
+      break;
+    // The only errors that prove that the proposal was not applied and never will be.
+    case ErrorCode::ineligible_replica:
+    case ErrorCode::operation_not_attempted:
+      end_proposal();
+      return ProposalOutcome::rejected;
+    case ErrorCode::fenced_leader_epoch:
+    case ErrorCode::invalid_update_version:
+    case ErrorCode::invalid_request:
+    case ErrorCode::new_leader_elected:
+    case ErrorCode::unknown_topic_id:
+    case ErrorCode::unknown_topic_or_partition:
+      in_flight_ = InFlight::awaits_metadata;
+      return ProposalOutcome::awaits_metadata;
+    default:
+      in_flight_ = InFlight::needs_retry;
+      if (MOLDAU_MUTANT("proposal-dropped-after-timeout")) end_proposal();
+      return ProposalOutcome::needs_retry;
+  }
+  if (response.leader_epoch != leader_epoch_) {
+    in_flight_ = InFlight::awaits_metadata;
+    return ProposalOutcome::awaits_metadata;
+  }
+  end_proposal();
+  partition_epoch_ = response.partition_epoch;
+  is_recovering_ = response.is_recovering;
+  set_isr(response.isr);
+  return ProposalOutcome::accepted;
+}
+
+}  // namespace moldau::replication
