@@ -2,7 +2,7 @@
 
 #include "base/mutant.h"
 #include "protocol/api_table.h"
-#include "security/acl_authorizer.h"
+#include "security/acl/acl_authorizer.h"
 
 namespace moldau::broker {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "replicas/partition.h"
-#include "security/acl_index.h"
+#include "security/acl/acl_index.h"
 
 namespace moldau::broker {
 

@@ -12,8 +12,8 @@
 
 #include "base/metrics.h"
 #include "metadata/config/config_map.h"
-#include "quotas/bucket_table.h"
 #include "runtime/shard.h"
+#include "security/quotas/bucket_table.h"
 
 namespace moldau::broker {
 

@@ -20,7 +20,7 @@
 #include "replicas/fetch_watch.h"
 #include "runtime/network.h"
 #include "security/authorizer.h"
-#include "security/sasl_session.h"
+#include "security/login/sasl_session.h"
 
 namespace moldau::broker {
 

@@ -11,8 +11,8 @@
 #include "cli/client_keys.h"
 #include "client/make_credentials.h"
 #include "metadata/config/properties.h"
-#include "sasl/jaas.h"
-#include "tls/context.h"
+#include "security/sasl/jaas.h"
+#include "security/tls/context.h"
 
 namespace moldau::cli {
 

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "tls/issue_certificate.h"
+#include "security/tls/issue_certificate.h"
 
 namespace moldau::cli {
 

@@ -7,7 +7,7 @@
 
 #include "base/base64.h"
 #include "metadata/config/config_value.h"
-#include "sasl/scram.h"
+#include "security/sasl/scram.h"
 
 namespace moldau::cli {
 

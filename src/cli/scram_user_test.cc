@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "base/base64.h"
-#include "sasl/scram.h"
+#include "security/sasl/scram.h"
 
 namespace moldau::cli {
 namespace {

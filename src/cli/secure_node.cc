@@ -15,7 +15,7 @@
 #include "cli/format_storage.h"
 #include "cli/node_certificates.h"
 #include "runtime/real/environment.h"
-#include "sasl/crypto.h"
+#include "security/sasl/crypto.h"
 
 namespace moldau::cli {
 

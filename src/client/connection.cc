@@ -8,7 +8,7 @@
 #include "base/version.h"
 #include "client/diagnose_rejection.h"
 #include "protocol/messages/api_versions_request.h"
-#include "tls/context.h"
+#include "security/tls/context.h"
 
 namespace moldau::client {
 

@@ -8,8 +8,8 @@
 #include "protocol/messages/sasl_authenticate_response.h"
 #include "protocol/messages/sasl_handshake_request.h"
 #include "protocol/messages/sasl_handshake_response.h"
-#include "sasl/plain.h"
-#include "sasl/scram.h"
+#include "security/sasl/plain.h"
+#include "security/sasl/scram.h"
 
 namespace moldau::client {
 

@@ -7,8 +7,8 @@
 
 #include "client/error.h"
 #include "runtime/environment.h"
-#include "sasl/exchange.h"
-#include "sasl/jaas.h"
+#include "security/sasl/exchange.h"
+#include "security/sasl/jaas.h"
 
 namespace moldau::client {
 

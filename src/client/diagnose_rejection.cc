@@ -7,7 +7,7 @@
 
 #include "protocol/messages/sasl_handshake_request.h"
 #include "protocol/messages/sasl_handshake_response.h"
-#include "tls/connection.h"
+#include "security/tls/connection.h"
 
 namespace moldau::client {
 

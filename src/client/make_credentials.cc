@@ -4,9 +4,9 @@
 
 #include <optional>
 
-#include "oauth/access_tokens.h"
-#include "sasl/gssapi.h"
-#include "sasl/oauthbearer.h"
+#include "security/oauth/access_tokens.h"
+#include "security/sasl/gssapi.h"
+#include "security/sasl/oauthbearer.h"
 
 namespace moldau::client {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "client/credentials.h"
-#include "oauth/settings.h"
+#include "security/oauth/settings.h"
 
 namespace moldau::client {
 

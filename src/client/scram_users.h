@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/cluster.h"
-#include "sasl/scram.h"
+#include "security/sasl/scram.h"
 
 namespace moldau::client {
 

@@ -5,7 +5,7 @@
 
 #include "controller/controller.h"
 #include "metadata/api_error.h"
-#include "sasl/scram.h"
+#include "security/sasl/scram.h"
 
 namespace moldau::controller {
 

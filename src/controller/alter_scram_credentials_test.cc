@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "controller/world_for_test.h"
-#include "sasl/scram.h"
+#include "security/sasl/scram.h"
 
 namespace moldau::controller::test {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "metadata/section_sizes.h"
-#include "sasl/delegation_token.h"
+#include "security/sasl/delegation_token.h"
 
 namespace moldau::controller {
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "metadata/api_error.h"
-#include "quotas/bucket_table.h"
+#include "security/quotas/bucket_table.h"
 
 namespace moldau::controller {
 

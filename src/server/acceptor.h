@@ -16,8 +16,8 @@
 #include "base/result.h"
 #include "metadata/config/effective_config.h"
 #include "metadata/config/node_config.h"
-#include "quotas/limits.h"
 #include "runtime/environment.h"
+#include "security/quotas/limits.h"
 #include "server/connection_quotas.h"
 
 namespace moldau::server {

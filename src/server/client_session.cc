@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "broker/broker.h"
 #include "broker/metered_time.h"
-#include "tls/distinguished_name.h"
+#include "security/tls/distinguished_name.h"
 
 namespace moldau::server {
 

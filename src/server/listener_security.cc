@@ -7,9 +7,9 @@
 #include "base/letter_case.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/java_classes.h"
-#include "sasl/jaas.h"
-#include "sasl/oauthbearer.h"
-#include "security/make_sasl_listener.h"
+#include "security/login/make_sasl_listener.h"
+#include "security/sasl/jaas.h"
+#include "security/sasl/oauthbearer.h"
 
 namespace moldau::server {
 

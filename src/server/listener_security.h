@@ -10,10 +10,10 @@
 
 #include "metadata/config/effective_config.h"
 #include "metadata/config/node_config.h"
-#include "oauth/provider_keys.h"
-#include "security/principal_mapping.h"
-#include "security/sasl_listener.h"
-#include "tls/context.h"
+#include "security/login/principal_mapping.h"
+#include "security/login/sasl_listener.h"
+#include "security/oauth/provider_keys.h"
+#include "security/tls/context.h"
 
 namespace moldau::server {
 

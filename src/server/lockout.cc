@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "metadata/acl_codes.h"
-#include "security/acl_authorizer.h"
-#include "security/acl_match.h"
+#include "security/acl/acl_authorizer.h"
+#include "security/acl/acl_match.h"
 
 namespace moldau::server {
 

@@ -2,9 +2,9 @@
 
 #include <gmock/gmock.h>
 
+#include "security/tls/certificates_for_test.h"
 #include "server/node_for_test.h"
 #include "server/node_principals.h"
-#include "tls/certificates_for_test.h"
 
 namespace moldau::server {
 namespace {

@@ -6,10 +6,10 @@
 #include "protocol/messages/incremental_alter_configs_response.h"
 #include "protocol/messages/metadata_request.h"
 #include "protocol/messages/metadata_response.h"
-#include "sasl/jaas.h"
+#include "security/sasl/jaas.h"
+#include "security/tls/certificates_for_test.h"
 #include "server/cluster_for_test.h"
 #include "server/node_for_test.h"
-#include "tls/certificates_for_test.h"
 
 namespace moldau::server {
 namespace {

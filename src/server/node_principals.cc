@@ -6,11 +6,11 @@
 
 #include "base/letter_case.h"
 #include "metadata/config/config_value.h"
-#include "sasl/scram.h"
-#include "security/make_sasl_listener.h"
-#include "security/principal_mapping.h"
-#include "tls/distinguished_name.h"
-#include "tls/load_stores.h"
+#include "security/login/make_sasl_listener.h"
+#include "security/login/principal_mapping.h"
+#include "security/sasl/scram.h"
+#include "security/tls/distinguished_name.h"
+#include "security/tls/load_stores.h"
 
 namespace moldau::server {
 

@@ -7,8 +7,8 @@
 
 #include "base/log.h"
 #include "client/make_credentials.h"
-#include "sasl/jaas.h"
-#include "security/make_sasl_listener.h"
+#include "security/login/make_sasl_listener.h"
+#include "security/sasl/jaas.h"
 
 namespace moldau::server {
 

@@ -5,8 +5,8 @@
 #include "base/letter_case.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"
-#include "tls/certificates_for_test.h"
-#include "tls/distinguished_name.h"
+#include "security/tls/certificates_for_test.h"
+#include "security/tls/distinguished_name.h"
 
 namespace moldau::server {
 namespace {

@@ -3,8 +3,8 @@
 
 #include "client/producer.h"
 #include "client/topics.h"
+#include "security/tls/certificates_for_test.h"
 #include "server/cluster_for_test.h"
-#include "tls/certificates_for_test.h"
 
 namespace moldau::server {
 namespace {

@@ -13,7 +13,7 @@
 #include "broker/reply.h"
 #include "protocol/messages/describe_delegation_token_request.h"
 #include "protocol/messages/describe_delegation_token_response.h"
-#include "sasl/delegation_token.h"
+#include "security/sasl/delegation_token.h"
 
 namespace moldau::broker {
 

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "base/letter_case.h"
-#include "security/make_sasl_listener.h"
-#include "tls/settings.h"
+#include "security/login/make_sasl_listener.h"
+#include "security/tls/settings.h"
 
 namespace moldau::cli::console {
 

@@ -15,7 +15,7 @@
 #include "cli/console/request_budget.h"
 #include "cli/console/sessions.h"
 #include "runtime/real/environment.h"
-#include "tls/context.h"
+#include "security/tls/context.h"
 
 namespace moldau::cli::console {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/base64.h"
-#include "sasl/crypto.h"
+#include "security/sasl/crypto.h"
 
 namespace moldau::cli::console {
 

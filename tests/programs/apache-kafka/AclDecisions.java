@@ -21,7 +21,7 @@ import org.apache.kafka.server.authorizer.AuthorizationResult;
 
 /**
  * Runs Apache Kafka's StandardAuthorizer on random cases and prints its decisions: one hex digit per ACL set, with one
- * bit for each of four requests. src/security/acl_decisions_test.cc generates the same cases; keep both in sync.
+ * bit for each of four requests. src/security/acl/acl_decisions_test.cc generates the same cases; keep both in sync.
  */
 public class AclDecisions {
     static final int SETS = 10_000;

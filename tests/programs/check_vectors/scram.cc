@@ -1,5 +1,5 @@
 // values/scram.jsonl: key derivation from passwords, and which client-first messages the server accepts.
-#include "sasl/scram.h"
+#include "security/sasl/scram.h"
 
 #include "base/base64.h"
 #include "check_vectors/json_lines.h"

@@ -1,0 +1,136 @@
+#include "security/oauth/access_tokens.h"
+
+#include <gtest/gtest.h>
+
+#include "runtime/simulated/simulated_environment.h"
+#include "runtime/simulated/world.h"
+#include "security/sasl/jwt.h"
+#include "security/sasl/tokens_for_test.h"
+
+namespace moldau::oauth {
+namespace {
+
+using runtime::task;
+using runtime::WebRequest;
+using runtime::WebResponse;
+using Token = result<std::string, std::string>;
+
+constexpr int64_t minute_us = 60'000'000;
+
+const sasl::LoginModule no_options{.name = "OAuthBearerLoginModule"};
+
+Settings::Map token_settings(const Settings::Map& more = {}) {
+  Settings::Map all = more;
+  all.insert({{"sasl.oauthbearer.token.endpoint.url", "https://id.example/token"},
+              {"sasl.oauthbearer.client.credentials.client.id", "alice"},
+              {"sasl.oauthbearer.client.credentials.client.secret", "top secret"}});
+  return all;
+}
+
+// A client of a scripted identity provider.
+struct AccessTokensTest : testing::Test {
+  runtime::simulated::World world{7};
+  runtime::simulated::Node& node = world.add_node("node");
+  std::vector<WebRequest> requests;
+  std::function<result<WebResponse, std::string>()> respond;
+
+  void SetUp() override {
+    node.web_handler = [this](const WebRequest& request) {
+      requests.push_back(request);
+      return respond();
+    };
+  }
+  using Body = std::function<task<void>(runtime::Environment&, AccessTokens&)>;
+  void run(const Settings::Map& settings, const Body& body) {
+    const auto read = read_token_settings(settings, no_options);
+    ASSERT_TRUE(read) << read.error();
+    world.boot(node, [&](runtime::Environment& environment) { return run_in(environment, *read, body); });
+    EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * minute_us));
+  }
+  static task<void> run_in(runtime::Environment& environment, const TokenSettings& settings, const Body& body) {
+    AccessTokens tokens(environment, settings);
+    co_await body(environment, tokens);
+  }
+  // Returns a response with a token that expires in ten minutes.
+  static WebResponse token_response(const runtime::Environment& environment) {
+    const auto expires_s = environment.wall_clock_ms() / 1000 + 600;
+    return {200, R"({"access_token":" )" + sasl::token_with("{\"exp\":" + std::to_string(expires_s) + "}") + "\"}"};
+  }
+};
+
+TEST_F(AccessTokensTest, are_requested_with_the_client_secret_and_cached) {
+  run(token_settings({{"sasl.oauthbearer.scope", "a b"}}),
+      [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
+        respond = [&] { return token_response(environment); };
+        const Token first = co_await tokens.token();
+        EXPECT_TRUE(first) << first.error();
+        co_await runtime::sleep_ms(7 * 60'000);
+        EXPECT_EQ(co_await tokens.token(), first);
+        EXPECT_EQ(requests.size(), 1);
+        co_await runtime::sleep_ms(2 * 60'000);
+        EXPECT_TRUE(co_await tokens.token());
+        EXPECT_EQ(requests.size(), 2);
+      });
+  ASSERT_FALSE(requests.empty());
+  EXPECT_EQ(requests[0].form, "grant_type=client_credentials&scope=a+b");
+  EXPECT_EQ(requests[0].headers.back(), "Authorization: Basic YWxpY2U6dG9wIHNlY3JldA==");
+}
+
+TEST_F(AccessTokensTest, retry_after_transient_errors_but_not_after_rejection) {
+  run(token_settings(), [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
+    respond = [&]() -> result<WebResponse, std::string> {
+      if (requests.size() == 1) return fail(std::string("Connection refused"));
+      return requests.size() == 2 ? WebResponse{503, ""} : token_response(environment);
+    };
+    EXPECT_TRUE(co_await tokens.token());
+    EXPECT_EQ(requests.size(), 3);
+  });
+  requests.clear();
+  respond = [] { return WebResponse{401, R"({"error":"invalid_client"})"}; };
+  run(token_settings(), [](runtime::Environment&, AccessTokens& tokens) -> task<void> {
+    const Token rejected = co_await tokens.token();
+    EXPECT_EQ(
+        rejected.error(),
+        "sasl.oauthbearer.token.endpoint.url: https://id.example/token returned HTTP status 401 (invalid_client)");
+  });
+  EXPECT_EQ(requests.size(), 1);
+}
+
+TEST_F(AccessTokensTest, are_requested_with_a_jwt_assertion) {
+  const Settings::Map settings =
+      token_settings({{"sasl.oauthbearer.jwt.retriever.class", "org.apache.kafka.x.JwtBearerJwtRetriever"},
+                      {"sasl.oauthbearer.assertion.algorithm", "ES256"},
+                      {"sasl.oauthbearer.assertion.private.key.file", "/key"},
+                      {"sasl.oauthbearer.assertion.template.file", "/template"},
+                      {"sasl.oauthbearer.assertion.claim.sub", "alice"}});
+  int64_t now_ms = 0;
+  run(settings, [&](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
+    now_ms = environment.wall_clock_ms();
+    respond = [&] { return token_response(environment); };
+    EXPECT_TRUE(co_await write_file_atomically(environment.files(), "/key", to_bytes(sasl::signing_key)));
+    EXPECT_TRUE(co_await write_file_atomically(environment.files(), "/template",
+                                               to_bytes(R"({"header":{"kid":"P-256"},"payload":{"role":"x"}})")));
+    const Token token = co_await tokens.token();
+    EXPECT_TRUE(token) << token.error();
+  });
+  ASSERT_EQ(requests.size(), 1);
+  const std::string& form = *requests[0].form;
+  const std::string before = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer&assertion=";
+  ASSERT_TRUE(form.starts_with(before)) << form;
+  const auto keys = sasl::parse_json_web_keys(sasl::token_lines(MOLDAU_SOURCE_DIR).front());
+  const auto verified = sasl::verify_jwt(form.substr(before.size()), *keys, {}, now_ms);
+  ASSERT_TRUE(verified) << verified.error().reason;
+  EXPECT_EQ(verified->subject, "alice");
+}
+
+TEST(TokenSettings, fall_back_to_login_module_options) {
+  const auto login = sasl::parse_jaas_config("OAuthBearerLoginModule required clientId=a clientSecret=b scope=c;");
+  const auto read = read_token_settings({{"sasl.oauthbearer.token.endpoint.url", "https://x"}}, *login);
+  ASSERT_TRUE(read) << read.error();
+  EXPECT_EQ(read->client_id + read->client_secret + read->scope, "abc");
+  EXPECT_FALSE(read_token_settings({{"sasl.oauthbearer.token.endpoint.url", "https://x"}}, no_options));
+  EXPECT_FALSE(read_token_settings({}, *login));
+}
+
+}  // namespace
+}  // namespace moldau::oauth

@@ -1,0 +1,69 @@
+// ProviderKeys: an identity provider's JWKS (sasl.oauthbearer.jwks.endpoint.url), refreshed periodically and shared by
+// all connections that present its tokens.
+//
+// The node creates one on shard 0 for each configured mechanism. While the provider is unreachable, the cached keys
+// remain valid. A token with an unknown key id triggers an immediate refresh, but at most once every 10 seconds, so
+// that unauthenticated clients cannot flood the provider.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/result.h"
+#include "runtime/environment.h"
+#include "runtime/per_shard.h"
+#include "runtime/scope.h"
+#include "security/oauth/settings.h"
+#include "security/oauth/trust.h"
+#include "security/sasl/oauthbearer.h"
+
+namespace moldau::oauth {
+
+struct ProviderSettings {
+  std::string url;  // sasl.oauthbearer.jwks.endpoint.url
+  Trust trust;      // for https
+  int64_t refresh_ms = 3'600'000;
+  int64_t retry_backoff_ms = 100;
+  int64_t retry_backoff_max_ms = 10'000;
+  sasl::JwtRules rules;
+};
+// Like Kafka 4.4, requires an expected audience and issuer unless the configuration explicitly opts out.
+[[nodiscard]] result<ProviderSettings, std::string> read_provider_settings(const Settings::Map& configs);
+
+class ProviderKeys {
+ public:
+  ProviderKeys(runtime::Environment& environment, ProviderSettings settings);
+  ~ProviderKeys();
+
+  // Loads the keys for the first time. Fails if a JWKS file cannot be loaded. An unreachable provider is not fatal,
+  // because the node may have other clients: its tokens are rejected until it responds.
+  [[nodiscard]] runtime::task<result<void, std::string>> start();
+  // The cached keys remain usable.
+  [[nodiscard]] runtime::task<void> stop();
+
+  // Returns the validation context for connections on the calling shard.
+  [[nodiscard]] const sasl::OauthbearerAuthority& authority() const;
+
+ private:
+  class OnShard;
+
+  [[nodiscard]] runtime::task<result<void, std::string>> read();
+  [[nodiscard]] runtime::task<result<std::string, std::string>> read_document();
+  [[nodiscard]] runtime::task<void> refresh_loop();
+  [[nodiscard]] int64_t next_refresh_us() const;
+  void request_refresh();
+
+  runtime::Environment& environment_;
+  const ProviderSettings settings_;
+  runtime::Shard& owner_shard_;
+  runtime::PerShard<OnShard> on_shards_;
+  std::shared_ptr<std::atomic<bool>> stopping_ = std::make_shared<std::atomic<bool>>(false);
+  runtime::Signal changed_;
+  runtime::Scope reader_;
+  int64_t last_refresh_us_ = 0;
+  int64_t retry_after_ms_ = 0;  // 0: the last refresh succeeded
+  bool is_refresh_requested_ = false;
+};
+
+}  // namespace moldau::oauth

@@ -1,0 +1,70 @@
+#include "security/oauth/settings.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+
+#include "base/letter_case.h"
+
+namespace moldau::oauth {
+namespace {
+
+std::string_view trim_whitespace(std::string_view text) {
+  constexpr std::string_view whitespace = " \t\r\n";
+  const auto begin = text.find_first_not_of(whitespace);
+  if (begin == std::string_view::npos) return {};
+  return text.substr(begin, text.find_last_not_of(whitespace) + 1 - begin);
+}
+
+}  // namespace
+
+std::optional<std::string> Settings::text(std::string_view key) const {
+  const auto found = configs_.find(key);
+  if (found == configs_.end() || trim_whitespace(found->second).empty()) return std::nullopt;
+  return std::string(trim_whitespace(found->second));
+}
+
+std::string Settings::text_or(std::string_view key, std::string_view default_value) const {
+  return text(key).value_or(std::string(default_value));
+}
+
+std::vector<std::string> Settings::list(std::string_view key) const {
+  std::vector<std::string> entries;
+  const std::string all = text_or(key, "");
+  for (std::string_view rest = all; !rest.empty();) {
+    const auto comma = std::min(rest.find(','), rest.size());
+    if (const auto entry = trim_whitespace(rest.substr(0, comma)); !entry.empty()) entries.emplace_back(entry);
+    rest.remove_prefix(std::min(comma + 1, rest.size()));
+  }
+  return entries;
+}
+
+bool Settings::is_true(std::string_view key) const { return lower_case(text_or(key, "")) == "true"; }
+
+result<int64_t, std::string> Settings::number_or(std::string_view key, int64_t default_value) const {
+  const auto raw = text(key);
+  if (!raw) return default_value;
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(raw->data(), raw->data() + raw->size(), number);
+  if (error != std::errc() || end != raw->data() + raw->size() || number < 0)
+    return fail(fmt::format("{}: '{}' is not a non-negative integer", key, *raw));
+  return number;
+}
+
+result<std::string, std::string> Settings::url(std::string_view key) const {
+  const auto raw = text(key);
+  if (!raw) return fail(fmt::format("{}: this identity provider URL is required for OAUTHBEARER", key));
+  const std::string scheme = lower_case(std::string_view(*raw).substr(0, raw->find(':')));
+  if (scheme != "http" && scheme != "https" && scheme != "file")
+    return fail(fmt::format("{}: '{}' must begin with https:, http: or file:", key, *raw));
+  return scheme + raw->substr(scheme.size());
+}
+
+std::optional<std::string> path_of_file_url(std::string_view url) {
+  if (!url.starts_with("file:")) return std::nullopt;
+  url.remove_prefix(5);
+  if (url.starts_with("//")) url.remove_prefix(std::min(url.find('/', 2), url.size()));
+  return std::string(url);
+}
+
+}  // namespace moldau::oauth

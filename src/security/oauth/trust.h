@@ -1,0 +1,23 @@
+// The truststore for connections to an identity provider. As in Kafka, it comes from the ssl.truststore.* options of
+// OAuthBearerLoginModule, and defaults to the system's trusted CAs.
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+#include "runtime/file.h"
+#include "security/sasl/jaas.h"
+
+namespace moldau::oauth {
+
+struct Trust {
+  std::string location;  // a PEM, PKCS#12 or JKS file
+  std::string password;
+  std::string certificates;  // inline PEM, instead of a file
+};
+[[nodiscard]] Trust read_trust(const sasl::LoginModule& login);
+
+// Returns the trusted certificates as PEM; empty means the system's. Errors include the option and the file.
+[[nodiscard]] runtime::task<result<std::string, std::string>> load_trust(runtime::FileSystem& files, Trust trust);
+
+}  // namespace moldau::oauth

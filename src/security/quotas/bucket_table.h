@@ -1,0 +1,31 @@
+// BucketTable: the process's token buckets, keyed by quota type and scope. Owned by one shard; the buckets themselves
+// may be used on any shard.
+//
+// Evicts buckets that are unreferenced and full, so that clients that keep changing their ids cannot exhaust memory.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "security/quotas/bucket.h"
+#include "security/quotas/limits.h"
+
+namespace moldau::quotas {
+
+class BucketTable {
+ public:
+  [[nodiscard]] std::shared_ptr<Bucket> bucket(const char* key, const QuotaScope& scope, int64_t burst_s,
+                                               int64_t now_us);
+  [[nodiscard]] size_t size() const { return buckets_.size(); }
+
+ private:
+  static constexpr size_t first_sweep = 1000;
+
+  std::map<std::pair<std::string, QuotaScope>, std::shared_ptr<Bucket>> buckets_;
+  size_t next_sweep_ = first_sweep;  // table size that triggers the next sweep
+};
+
+}  // namespace moldau::quotas

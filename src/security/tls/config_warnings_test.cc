@@ -1,0 +1,51 @@
+#include "security/tls/config_warnings.h"
+
+#include <gmock/gmock.h>
+
+#include "security/tls/certificates_for_test.h"
+
+namespace moldau::tls {
+namespace {
+
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+const TestCertificate root_ca = make_certificate({.name = {{"CN", "top"}}, .is_ca = true});
+const TestCertificate intermediate_ca = make_certificate({.name = {{"CN", "between"}}, .is_ca = true}, &root_ca);
+const TestCertificate node = make_certificate({.name = {{"CN", "node"}}}, &intermediate_ca);
+
+std::vector<std::string> warnings_for(const Settings::Map& configs, const std::string& keystore,
+                                      const std::string& truststore) {
+  auto store = read_pem_keys(keystore, "");
+  EXPECT_TRUE(store);
+  const auto identity = make_identity(std::move(*store));
+  EXPECT_TRUE(identity);
+  Certificates trusted;
+  if (!truststore.empty()) trusted = *read_pem_trust(truststore);
+  return config_warnings(Settings(configs), *identity, trusted);
+}
+
+TEST(TlsConfigWarnings, client_auth_without_a_truststore) {
+  const std::string keystore = node.key_pem() + node.certificate_pem() + intermediate_ca.certificate_pem();
+  EXPECT_THAT(warnings_for({{"ssl.client.auth", "required"}}, keystore, ""),
+              ElementsAre(AllOf(HasSubstr("ssl.client.auth=required"), HasSubstr("ssl.truststore.location"))));
+  EXPECT_THAT(warnings_for({{"ssl.client.auth", "none"}}, keystore, ""), IsEmpty());
+  EXPECT_THAT(warnings_for({{"ssl.client.auth", "required"}}, keystore, root_ca.certificate_pem()), IsEmpty());
+}
+
+TEST(TlsConfigWarnings, an_intermediate_certificate_is_missing) {
+  const std::string own = node.key_pem() + node.certificate_pem();
+  EXPECT_THAT(warnings_for({}, own, root_ca.certificate_pem()),
+              ElementsAre(HasSubstr("the issuer of CN=node is neither")));
+  EXPECT_THAT(warnings_for({}, own, root_ca.certificate_pem() + intermediate_ca.certificate_pem()), IsEmpty());
+  EXPECT_THAT(warnings_for({}, own + intermediate_ca.certificate_pem(), root_ca.certificate_pem()), IsEmpty());
+  EXPECT_THAT(
+      warnings_for({}, own + intermediate_ca.certificate_pem() + root_ca.certificate_pem(), node.certificate_pem()),
+      IsEmpty());
+  EXPECT_THAT(warnings_for({}, own, ""), IsEmpty()) << "the trusted CAs are unknown";
+}
+
+}  // namespace
+}  // namespace moldau::tls

@@ -1,0 +1,199 @@
+#include "security/tls/connection.h"
+
+#include <fmt/format.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "security/tls/explain.h"
+
+namespace moldau::tls {
+
+using runtime::io_result;
+using runtime::OutputPart;
+using runtime::task;
+
+// Large writes are encrypted and sent in chunks of this size.
+static constexpr uint64_t chunk_bytes = 64 << 10;
+static constexpr size_t max_unsent_bytes = 16 << 10;
+static constexpr int64_t turn_us = 500;
+
+// Encryption is CPU-bound, so without yielding a fast peer could monopolize the shard.
+static task<void> maybe_yield() {
+  const runtime::Shard& shard = runtime::Shard::current();
+  if (shard.read_clock_us() - shard.now_us() >= turn_us) co_await runtime::yield();
+}
+
+Connection::Connection(std::unique_ptr<runtime::Connection> inner, SslPtr ssl)
+    : inner_(std::move(inner)), ssl_(std::move(ssl)) {
+  transport_.attach(*ssl_);
+}
+
+Connection::~Connection() = default;
+
+std::unexpected<runtime::IoError> Connection::failed(const char* operation) const {
+  return fail(runtime::IoError{EPROTO, operation, peer().to_string()});
+}
+
+CertificatePtr Connection::peer_certificate() const { return CertificatePtr(SSL_get1_peer_certificate(ssl_.get())); }
+
+void Connection::close() {
+  if (std::exchange(is_closed_, true)) return;
+  // Sends close_notify if that is possible without blocking. The write task is dropped after sending whatever fits in
+  // the socket buffer.
+  if (is_established_ && !writing_.is_locked() && failure_reason_.empty()) {
+    ERR_clear_error();
+    SSL_shutdown(ssl_.get());
+    const Bytes output = transport_.take_output();
+    const OutputPart part{.bytes = output};
+    (void)inner_->write(std::span(&part, 1));
+  }
+  inner_->close();
+}
+
+// --- the handshake ---
+
+task<io_result<>> Connection::handshake() {
+  if (is_established_) co_return io_result<>{};
+  const auto held = co_await handshaking_.lock();
+  if (is_established_) co_return io_result<>{};
+  if (!failure_reason_.empty()) co_return failed("complete the TLS handshake with");
+  co_return co_await handshake_once();
+}
+
+task<io_result<>> Connection::handshake_once() {
+  const bool is_server = SSL_is_server(ssl_.get()) == 1;
+  bool is_first = true;
+  while (true) {
+    co_await maybe_yield();
+    ERR_clear_error();
+    const int outcome = SSL_do_handshake(ssl_.get());
+    const int error = outcome == 1 ? SSL_ERROR_NONE : SSL_get_error(ssl_.get(), outcome);
+    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ) failure_reason_ = explain_failure(*ssl_);
+    if (transport_.unsent_bytes() > 0) {
+      const auto held = co_await writing_.lock();
+      const auto sent = co_await send_output();
+      if (!sent && failure_reason_.empty()) co_return std::unexpected(sent.error());
+    }
+    if (!failure_reason_.empty()) co_return failed("complete the TLS handshake with");
+    if (error == SSL_ERROR_NONE) break;
+    // Never fill the buffer completely, so that an unauthenticated peer cannot make it grow.
+    const MutableByteView space = transport_.input_buffer();
+    const auto received = co_await inner_->read(space.first(space.size() - 1));
+    if (!received) co_return std::unexpected(received.error());
+    if (*received == 0) {
+      // Port probes disconnect without sending anything.
+      if (is_server && is_first) co_return fail(runtime::IoError{ECONNRESET, "read from", peer().to_string()});
+      failure_reason_ =
+          is_server ? "the client closed the connection during the TLS handshake"
+                    : "the server closed the connection during the TLS handshake; is this a plaintext listener?";
+      co_return failed("complete the TLS handshake with");
+    }
+    transport_.commit_input(*received);
+    if (is_first && !is_tls(transport_.pending_input())) {
+      failure_reason_ = describe_plaintext(transport_.pending_input(), is_server);
+      co_return failed("complete the TLS handshake with");
+    }
+    is_first = false;
+  }
+  is_established_ = true;
+  co_return io_result<>{};
+}
+
+// --- reading ---
+
+io_result<size_t> Connection::decrypt(MutableByteView into) {
+  size_t filled = 0;
+  while (filled < into.size()) {
+    ERR_clear_error();
+    size_t done = 0;
+    const int outcome = SSL_read_ex(ssl_.get(), into.data() + filled, into.size() - filled, &done);
+    filled += done;
+    if (outcome == 1) continue;
+    const int error = SSL_get_error(ssl_.get(), outcome);
+    if (filled > 0 || error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN) break;
+    if (failure_reason_.empty()) failure_reason_ = explain_failure(*ssl_);
+    return failed("decrypt data from");
+  }
+  return filled;
+}
+
+task<io_result<size_t>> Connection::read(MutableByteView into) {
+  if (!is_established_) MOLDAU_CO_CHECK(co_await handshake());
+  while (true) {
+    co_await maybe_yield();
+    const auto decrypted = decrypt(into);
+    // OpenSSL's responses to post-handshake messages, such as KeyUpdate, are buffered until the next write.
+    if (transport_.unsent_bytes() > max_unsent_bytes) {
+      failure_reason_ = "the peer sent too many key update requests";
+      co_return failed("decrypt data from");
+    }
+    if (!decrypted || *decrypted > 0) co_return decrypted;
+    if ((SSL_get_shutdown(ssl_.get()) & SSL_RECEIVED_SHUTDOWN) != 0) co_return size_t{0};
+    const auto received = co_await inner_->read(transport_.input_buffer());
+    if (!received || *received == 0) co_return received;
+    transport_.commit_input(*received);
+  }
+}
+
+// --- writing ---
+
+task<io_result<>> Connection::send_output() {
+  const Bytes output = transport_.take_output();
+  const OutputPart part{.bytes = output};
+  co_return co_await inner_->write(std::span(&part, 1));
+}
+
+task<io_result<>> Connection::send_encrypted(ByteView bytes) {
+  co_await maybe_yield();
+  while (!bytes.empty()) {
+    ERR_clear_error();
+    size_t done = 0;
+    if (SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &done) != 1) {
+      if (failure_reason_.empty()) failure_reason_ = explain_failure(*ssl_);  // keep the first error
+      co_return failed("encrypt data for");
+    }
+    bytes = bytes.subspan(done);
+  }
+  co_return co_await send_output();
+}
+
+// Coalesces small parts and file ranges, so that TLS records are as large as possible.
+task<io_result<>> Connection::write(std::span<const OutputPart> parts) {
+  if (!is_established_) MOLDAU_CO_CHECK(co_await handshake());
+  const auto held = co_await writing_.lock();
+  uint64_t total_bytes = 0;
+  for (const OutputPart& part : parts) total_bytes += part.file == nullptr ? part.bytes.size() : part.file_size_bytes;
+  const size_t capacity = std::min(total_bytes, chunk_bytes);
+  const auto gathered = std::make_unique_for_overwrite<std::byte[]>(capacity);
+  size_t gathered_bytes = 0;
+  for (const OutputPart& part : parts) {
+    const uint64_t size = part.file == nullptr ? part.bytes.size() : part.file_size_bytes;
+    for (uint64_t done = 0; done < size;) {
+      if (part.file == nullptr && gathered_bytes == 0 && size - done >= chunk_bytes) {
+        MOLDAU_CO_CHECK(co_await send_encrypted(part.bytes.subspan(done, chunk_bytes)));
+        done += chunk_bytes;
+        continue;
+      }
+      const size_t step = std::min<uint64_t>(size - done, capacity - gathered_bytes);
+      const MutableByteView into(gathered.get() + gathered_bytes, step);
+      if (part.file == nullptr) {
+        std::ranges::copy(part.bytes.subspan(done, step), into.begin());
+      } else {
+        MOLDAU_CO_TRY(const size_t read_bytes, co_await part.file->read_at(part.file_position + done, into));
+        if (read_bytes < step) co_return failed("read the full file range to send to");
+      }
+      gathered_bytes += step;
+      done += step;
+      if (gathered_bytes < capacity) continue;
+      MOLDAU_CO_CHECK(co_await send_encrypted({gathered.get(), gathered_bytes}));
+      gathered_bytes = 0;
+    }
+  }
+  if (gathered_bytes > 0) MOLDAU_CO_CHECK(co_await send_encrypted({gathered.get(), gathered_bytes}));
+  co_return io_result<>{};
+}
+
+}  // namespace moldau::tls

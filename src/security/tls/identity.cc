@@ -1,0 +1,58 @@
+#include "security/tls/identity.h"
+
+#include <fmt/format.h>
+#include <openssl/asn1.h>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+
+#include "security/tls/verify_chain.h"
+
+namespace moldau::tls {
+
+static std::string text_of(const ASN1_TIME* time) {
+  tm parts{};
+  ASN1_TIME_to_tm(time, &parts);
+  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02} UTC", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday,
+                     parts.tm_hour, parts.tm_min);
+}
+
+static bool is_self_signed(const X509* certificate) { return has_signed(*certificate, *certificate); }
+
+result<Identity, std::string> make_identity(KeyStore store) {
+  if (!store.key)
+    return fail(std::string("it contains no private key; append the key, or use a file with both key and certificate"));
+  if (store.certificates.empty())
+    return fail(std::string("it contains a private key but no certificate; append the certificate chain"));
+  auto& certificates = store.certificates;
+  const auto leaf = std::ranges::find_if(certificates, [&](const CertificatePtr& candidate) {
+    return X509_check_private_key(candidate.get(), store.key.get()) == 1;
+  });
+  ERR_clear_error();
+  if (leaf == certificates.end())
+    return fail(
+        std::string("its private key does not match its certificate; use the key that the certificate was issued for"));
+  Identity identity{.key = std::move(store.key), .certificate = std::move(*leaf)};
+  certificates.erase(leaf);
+  const ASN1_TIME* end = X509_get0_notAfter(identity.certificate.get());
+  if (X509_cmp_current_time(end) < 0)
+    return fail(fmt::format("its certificate expired on {}; get a new one from its issuer", text_of(end)));
+  const ASN1_TIME* begin = X509_get0_notBefore(identity.certificate.get());
+  if (X509_cmp_current_time(begin) > 0)
+    return fail(fmt::format("its certificate is not valid before {}; check this machine's clock", text_of(begin)));
+  identity.has_root = is_self_signed(identity.certificate.get());
+  for (const X509* last = identity.certificate.get(); !identity.has_root;) {
+    const auto issuer = std::ranges::find_if(
+        certificates, [&](const CertificatePtr& candidate) { return has_signed(*candidate, *last); });
+    if (issuer == certificates.end()) break;
+    identity.has_root = is_self_signed(issuer->get());
+    if (identity.has_root) break;
+    identity.issuers.push_back(std::move(*issuer));
+    certificates.erase(issuer);
+    last = identity.issuers.back().get();
+  }
+  return identity;
+}
+
+}  // namespace moldau::tls

@@ -1,0 +1,23 @@
+// A TLS identity: a private key, its certificate, and the issuer chain.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "security/tls/store.h"
+
+namespace moldau::tls {
+
+struct Identity {
+  KeyPtr key;
+  CertificatePtr certificate;
+  Certificates issuers;   // in chain order, excluding the self-signed root
+  bool has_root = false;  // whether the store also contained the root
+};
+
+// Selects the certificate that matches the store's key, and builds its issuer chain. The error is a message fragment
+// about the store: no key, no matching certificate, or a certificate outside its validity period.
+[[nodiscard]] result<Identity, std::string> make_identity(KeyStore store);
+
+}  // namespace moldau::tls

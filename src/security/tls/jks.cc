@@ -1,0 +1,183 @@
+// Reads the Java KeyStore (JKS) format. All integers are big-endian:
+//
+//   magic 4 | version 4 | count 4 | entries | SHA-1 of (password, "Mighty Aphrodite", everything before)
+//   key entry:         1 4 | alias text | time 8 | size 4 | encrypted key | count 4 | certificates
+//   trusted entry:     2 4 | alias text | time 8 | certificate
+//   certificate:       type text (version 2 only) | size 4 | DER
+//   text:              size 2 | bytes
+//
+// A key is a PKCS#8 EncryptedPrivateKeyInfo. Its data is salt 20 | key XOR keystream | SHA-1 of (password, key). Each
+// keystream block is the SHA-1 of (password, previous block), starting from the salt. Passwords are encoded as UTF-16.
+#include <openssl/err.h>
+#include <openssl/sha.h>
+#include <openssl/x509.h>
+
+#include <algorithm>
+#include <array>
+
+#include "security/tls/store.h"
+
+namespace moldau::tls {
+namespace {
+
+using Digest = std::array<std::byte, SHA_DIGEST_LENGTH>;
+constexpr size_t digest_size = SHA_DIGEST_LENGTH;
+constexpr uint32_t private_key_entry = 1;
+constexpr uint32_t trusted_entry = 2;
+
+Digest sha1(std::initializer_list<ByteView> parts) {
+  const std::unique_ptr<EVP_MD_CTX, Free<EVP_MD_CTX_free>> context(EVP_MD_CTX_new());
+  EVP_DigestInit_ex(context.get(), EVP_sha1(), nullptr);
+  for (const ByteView part : parts) EVP_DigestUpdate(context.get(), part.data(), part.size());
+  Digest digest;
+  EVP_DigestFinal_ex(context.get(), reinterpret_cast<unsigned char*>(digest.data()), nullptr);
+  return digest;
+}
+
+Bytes utf16(std::string_view password) {
+  Bytes wide;
+  for (size_t i = 0; i < password.size();) {
+    const auto lead = static_cast<unsigned char>(password[i]);
+    const size_t length = lead < 0x80 ? 1 : lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : 4;
+    uint32_t code = length == 1 ? lead : lead & (0x7FU >> length);
+    for (size_t j = 1; j < length && i + j < password.size(); ++j)
+      code = code << 6 | (static_cast<unsigned char>(password[i + j]) & 0x3FU);
+    i += length;
+    const auto add = [&wide](uint32_t unit) {
+      wide.push_back(static_cast<std::byte>(unit >> 8));
+      wide.push_back(static_cast<std::byte>(unit));
+    };
+    if (code >= 0x10000) {
+      add(0xD800 + ((code - 0x10000) >> 10));
+      add(0xDC00 + ((code - 0x10000) & 0x3FF));
+    } else {
+      add(code);
+    }
+  }
+  return wide;
+}
+
+// A sequential reader. After an underflow, every read returns empty or 0.
+class Input {
+ public:
+  explicit Input(ByteView bytes) : rest_(bytes) {}
+  [[nodiscard]] bool failed() const { return failed_; }
+  ByteView take(uint64_t size) {
+    if (size > rest_.size()) {
+      failed_ = true;
+      rest_ = {};
+      return {};
+    }
+    const ByteView taken = rest_.first(size);
+    rest_ = rest_.subspan(size);
+    return taken;
+  }
+  uint32_t number() {
+    const ByteView bytes = take(sizeof(uint32_t));
+    return bytes.empty() ? 0 : load_be<uint32_t>(bytes.data());
+  }
+  ByteView text() {
+    const ByteView size = take(sizeof(uint16_t));
+    return size.empty() ? size : take(load_be<uint16_t>(size.data()));
+  }
+
+ private:
+  ByteView rest_;
+  bool failed_ = false;
+};
+
+CertificatePtr read_certificate(Input& input, uint32_t version) {
+  if (version >= 2) input.text();
+  const ByteView der = input.take(input.number());
+  const auto* cursor = reinterpret_cast<const unsigned char*>(der.data());
+  return CertificatePtr(d2i_X509(nullptr, &cursor, static_cast<long>(der.size())));
+}
+
+// Null if the password is wrong or the data is corrupt.
+KeyPtr decrypt_key(ByteView bytes, ByteView password) {
+  const auto* cursor = reinterpret_cast<const unsigned char*>(bytes.data());
+  const std::unique_ptr<X509_SIG, Free<X509_SIG_free>> envelope(
+      d2i_X509_SIG(nullptr, &cursor, static_cast<long>(bytes.size())));
+  if (!envelope) return nullptr;
+  const ASN1_OCTET_STRING* octets = nullptr;
+  X509_SIG_get0(envelope.get(), nullptr, &octets);
+  const ByteView data(reinterpret_cast<const std::byte*>(ASN1_STRING_get0_data(octets)),
+                      static_cast<size_t>(ASN1_STRING_length(octets)));
+  if (data.size() <= 2 * digest_size) return nullptr;
+  Bytes key = to_bytes(data.subspan(digest_size, data.size() - 2 * digest_size));
+  Digest stream;
+  std::copy_n(data.begin(), digest_size, stream.begin());
+  for (size_t i = 0; i < key.size(); ++i) {
+    if (i % digest_size == 0) stream = sha1({password, stream});
+    key[i] ^= stream[i % digest_size];
+  }
+  KeyPtr decrypted;
+  if (equal(sha1({password, key}), data.last(digest_size))) {
+    const auto* key_cursor = reinterpret_cast<const unsigned char*>(key.data());
+    decrypted.reset(d2i_AutoPrivateKey(nullptr, &key_cursor, static_cast<long>(key.size())));
+  }
+  OPENSSL_cleanse(key.data(), key.size());
+  return decrypted;
+}
+
+struct Entry {
+  ByteView encrypted_key;  // empty: a trusted certificate
+  Certificates certificates;
+};
+
+result<std::vector<Entry>, StoreError> read_entries(ByteView bytes, std::string_view password) {
+  const StoreError corrupt{.detail = "it is corrupt"};
+  if (bytes.size() < digest_size) return fail(corrupt);
+  const ByteView content = bytes.first(bytes.size() - digest_size);
+  // Like Java, skip the integrity check if there is no password.
+  if (!password.empty() &&
+      !equal(sha1({utf16(password), as_bytes("Mighty Aphrodite"), content}), bytes.last(digest_size)))
+    return fail(StoreError{.kind = StoreError::Kind::wrong_store_password,
+                           .detail = "the password is wrong, or the file is corrupt"});
+  Input input(content);
+  input.number();  // magic
+  const uint32_t version = input.number();
+  std::vector<Entry> entries;
+  for (uint32_t left = input.number(); left > 0 && !input.failed(); --left) {
+    const uint32_t kind = input.number();
+    input.text();
+    input.take(sizeof(int64_t));
+    if (kind != private_key_entry && kind != trusted_entry) return fail(corrupt);
+    Entry& entry = entries.emplace_back();
+    if (kind == private_key_entry) entry.encrypted_key = input.take(input.number());
+    for (uint32_t more = kind == trusted_entry ? 1 : input.number(); more > 0 && !input.failed(); --more) {
+      entry.certificates.push_back(read_certificate(input, version));
+      if (!entry.certificates.back()) return fail(corrupt);
+    }
+  }
+  if (input.failed()) return fail(corrupt);
+  return entries;
+}
+
+}  // namespace
+
+KeyStoreResult read_jks_keys(ByteView bytes, const StorePasswords& passwords) {
+  MOLDAU_TRY(std::vector<Entry> entries, read_entries(bytes, passwords.store));
+  KeyStore store;
+  const auto found = std::ranges::find_if(entries, [](const Entry& each) { return !each.encrypted_key.empty(); });
+  if (found == entries.end()) {
+    for (Entry& each : entries) store.certificates.push_back(std::move(each.certificates.front()));
+    return store;
+  }
+  store.key = decrypt_key(found->encrypted_key, utf16(passwords.key.empty() ? passwords.store : passwords.key));
+  if (!store.key)
+    return fail(
+        StoreError{.kind = StoreError::Kind::wrong_key_password, .detail = "its private key cannot be decrypted"});
+  store.certificates = std::move(found->certificates);
+  return store;
+}
+
+TrustResult read_jks_trust(ByteView bytes, std::string_view password) {
+  MOLDAU_TRY(std::vector<Entry> entries, read_entries(bytes, password));
+  Certificates trusted;
+  for (Entry& each : entries)
+    if (!each.certificates.empty()) trusted.push_back(std::move(each.certificates.front()));
+  return trusted;
+}
+
+}  // namespace moldau::tls

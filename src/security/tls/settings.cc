@@ -1,0 +1,52 @@
+#include "security/tls/settings.h"
+
+namespace moldau::tls {
+
+static constexpr std::string_view ssl = "ssl.";
+
+static std::string_view trim_whitespace(std::string_view text) {
+  const size_t first = text.find_first_not_of(" \t\r\n");
+  if (first == std::string_view::npos) return {};
+  return text.substr(first, text.find_last_not_of(" \t\r\n") - first + 1);
+}
+
+Settings::Settings(const Map& configs, std::string_view prefix) {
+  for (const auto& [name, text] : configs)
+    if (name.starts_with(ssl)) values_.insert_or_assign(name, Value{text, name});
+  if (prefix.empty()) return;
+  for (const auto& [name, text] : configs) {
+    if (!name.starts_with(prefix)) continue;
+    const std::string key = name.substr(prefix.size());
+    if (key.starts_with(ssl)) values_.insert_or_assign(key, Value{text, name});
+  }
+}
+
+const std::string* Settings::find(std::string_view key) const {
+  const auto found = values_.find(key);
+  return found == values_.end() || found->second.text.empty() ? nullptr : &found->second.text;
+}
+
+bool Settings::is_explicitly_empty(std::string_view key) const {
+  const auto found = values_.find(key);
+  return found != values_.end() && found->second.text.empty();
+}
+
+std::vector<std::string> Settings::list(std::string_view key) const {
+  std::vector<std::string> entries;
+  const std::string* text = find(key);
+  std::string_view rest = text == nullptr ? std::string_view() : *text;
+  while (!rest.empty()) {
+    const size_t comma = rest.find(',');
+    if (const std::string_view entry = trim_whitespace(rest.substr(0, comma)); !entry.empty())
+      entries.emplace_back(entry);
+    rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
+  }
+  return entries;
+}
+
+std::string Settings::name(std::string_view key) const {
+  const auto found = values_.find(key);
+  return found == values_.end() ? std::string(key) : found->second.name;
+}
+
+}  // namespace moldau::tls
