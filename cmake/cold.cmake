@@ -10,10 +10,10 @@ set(moldau_cold_sources
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
   "broker/handlers/(offset_delete|raft_voters|controller_requests|share_groups|streams_groups)"
   "broker/handlers/(update_features|user_scram_credentials)" broker/validate_broker_configs
-  "groups/(describe_|streams_).*" "groups/(delete_groups|group_migration|list_groups|offset_delete)"
+  groups/.*/describe_.* groups/streams/.* "groups/(delete_groups|group_migration|list_groups|offsets/offset_delete)"
   "server/(controller_options|listener_security|node|node_listeners|node_principals|node_quorum|node_security|run_server)")
 set(moldau_hot_exceptions
-  broker/handlers/list_offsets "groups/streams_(assignor|group|reconciliation)"
+  broker/handlers/list_offsets "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
   "cli/(consume|produce|line_source|record_format|record_output)")
 

@@ -8,11 +8,11 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "groups/classic/rebalance.h"
 #include "groups/cleanup.h"
-#include "groups/consumer_rebalance.h"
+#include "groups/consumer/consumer_rebalance.h"
 #include "groups/error_responses.h"
 #include "groups/operations.h"
-#include "groups/rebalance.h"
 
 namespace moldau::groups {
 namespace {

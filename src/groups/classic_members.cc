@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "base/log.h"
-#include "groups/consumer_protocol.h"
-#include "groups/consumer_rebalance.h"
+#include "groups/classic/leave_group_versions.h"
+#include "groups/classic/rebalance.h"
+#include "groups/consumer/consumer_protocol.h"
+#include "groups/consumer/consumer_rebalance.h"
 #include "groups/group_migration.h"
-#include "groups/leave_group_versions.h"
-#include "groups/rebalance.h"
 
 namespace moldau::groups {
 namespace {
@@ -109,7 +109,7 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
   return {};
 }
 
-bool differs(const std::optional<std::string>& claimed, std::string_view actual) {
+bool is_mismatch(const std::optional<std::string>& claimed, std::string_view actual) {
   return claimed && *claimed != actual;
 }
 
@@ -119,7 +119,7 @@ result<void, ErrorCode> sync(Turn& turn, const Call& call, const SyncGroupReques
   if (!member->classic) return fail(ErrorCode::unknown_member_id);
   if (request.generation_id != member->epoch) return fail(ErrorCode::illegal_generation);
   const auto& protocol = member->classic->supported_protocols.front();
-  if (differs(request.protocol_type, "consumer") || differs(request.protocol_name, protocol.name))
+  if (is_mismatch(request.protocol_type, "consumer") || is_mismatch(request.protocol_name, protocol.name))
     return fail(ErrorCode::inconsistent_group_protocol);
   Deadlines& deadlines = turn.shard.deadlines;
   if (group.target_epoch > member->epoch && member->state != MemberState::unrevoked_partitions) {

@@ -3,7 +3,7 @@
 // returns the member's current assignment.
 #pragma once
 
-#include "groups/consumer_group.h"
+#include "groups/consumer/consumer_group.h"
 #include "groups/shard_state.h"
 
 namespace moldau::groups {

@@ -7,13 +7,13 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "groups/classic/rebalance.h"
 #include "groups/cleanup.h"
-#include "groups/consumer_rebalance.h"
+#include "groups/consumer/consumer_rebalance.h"
 #include "groups/error_responses.h"
 #include "groups/group_kinds.h"
 #include "groups/growth.h"
 #include "groups/operations.h"
-#include "groups/rebalance.h"
 #include "groups/shard_state.h"
 
 namespace moldau::groups {

@@ -20,7 +20,7 @@
 #include "base/bytes.h"
 #include "base/persistent_map.h"
 #include "base/uuid.h"
-#include "groups/assignor.h"
+#include "groups/assignors/assignor.h"
 #include "metadata/config/consumer_groups_config.h"
 #include "metadata/config/share_groups_config.h"
 #include "metadata/config/streams_groups_config.h"

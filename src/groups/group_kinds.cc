@@ -1,7 +1,7 @@
 #include "groups/group_kinds.h"
 
 #include "base/assert.h"
-#include "groups/consumer_group_records.h"
+#include "groups/consumer/consumer_group_records.h"
 #include "groups/group_records.h"
 
 namespace moldau::groups {

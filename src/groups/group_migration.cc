@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "base/log.h"
-#include "groups/consumer_protocol.h"
+#include "groups/classic/rebalance.h"
+#include "groups/consumer/consumer_protocol.h"
 #include "groups/group_records.h"
-#include "groups/rebalance.h"
 
 namespace moldau::groups {
 namespace {

@@ -7,8 +7,8 @@
 
 #include <string>
 
-#include "groups/consumer_group_records.h"
-#include "groups/consumer_rebalance.h"
+#include "groups/consumer/consumer_group_records.h"
+#include "groups/consumer/consumer_rebalance.h"
 #include "groups/shard_state.h"
 
 namespace moldau::groups {

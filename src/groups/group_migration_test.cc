@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "groups/consumer_client_for_test.h"
-#include "groups/consumer_protocol.h"
+#include "groups/consumer/consumer_client_for_test.h"
+#include "groups/consumer/consumer_protocol.h"
 #include "groups/test_clients.h"
 #include "protocol/messages/consumer_protocol_assignment.h"
 #include "protocol/reader.h"

@@ -8,12 +8,12 @@
 #include <variant>
 
 #include "base/result.h"
-#include "groups/classic_group.h"
-#include "groups/consumer_group_records.h"
+#include "groups/classic/classic_group.h"
+#include "groups/consumer/consumer_group_records.h"
 #include "groups/coordinator_types.h"
-#include "groups/offset_store.h"
-#include "groups/share_group.h"
-#include "groups/streams_group.h"
+#include "groups/offsets/offset_store.h"
+#include "groups/share/share_group.h"
+#include "groups/streams/streams_group.h"
 #include "protocol/messages/group_metadata_value.h"
 
 namespace moldau::groups {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "groups/consumer_client_for_test.h"
+#include "groups/consumer/consumer_client_for_test.h"
 #include "groups/test_clients.h"
 
 namespace moldau::groups {

@@ -13,14 +13,14 @@
 #include <variant>
 #include <vector>
 
-#include "groups/classic_group.h"
-#include "groups/consumer_group.h"
-#include "groups/consumer_topics.h"
+#include "groups/classic/classic_group.h"
+#include "groups/consumer/consumer_group.h"
+#include "groups/consumer/consumer_topics.h"
 #include "groups/coordinator_types.h"
 #include "groups/deadlines.h"
-#include "groups/offset_store.h"
-#include "groups/share_group.h"
-#include "groups/streams_group.h"
+#include "groups/offsets/offset_store.h"
+#include "groups/share/share_group.h"
+#include "groups/streams/streams_group.h"
 
 namespace moldau::groups {
 

@@ -5,7 +5,7 @@
 #include "broker/group_request.h"
 #include "broker/reply.h"
 #include "groups/error_responses.h"
-#include "groups/offset_fetch_versions.h"
+#include "groups/offsets/offset_fetch_versions.h"
 
 namespace moldau::broker {
 

@@ -9,7 +9,7 @@
 #include "broker/group_request.h"
 #include "broker/handlers/set_error.h"
 #include "broker/schedule_access.h"
-#include "groups/streams_topology.h"
+#include "groups/streams/streams_topology.h"
 #include "protocol/messages/streams_group_topology_description_update_request.h"
 #include "protocol/messages/streams_group_topology_description_update_response.h"
 #include "protocol/topic_name.h"

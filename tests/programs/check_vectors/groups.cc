@@ -10,9 +10,9 @@
 
 #include "check_vectors/json_lines.h"
 #include "check_vectors/kinds.h"
-#include "groups/assignor.h"
-#include "groups/share_assignor.h"
-#include "groups/topic_hash.h"
+#include "groups/assignors/assignor.h"
+#include "groups/consumer/topic_hash.h"
+#include "groups/share/share_assignor.h"
 
 namespace moldau::vectors {
 

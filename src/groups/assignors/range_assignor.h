@@ -1,0 +1,12 @@
+// The `range` assignor; see assignor.h. Returns each member's partitions, in input order.
+#pragma once
+
+#include <vector>
+
+#include "groups/assignors/assignor.h"
+
+namespace moldau::groups {
+
+[[nodiscard]] std::vector<Partitions> assign_range(const AssignorInput& input);
+
+}  // namespace moldau::groups

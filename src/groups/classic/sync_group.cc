@@ -1,0 +1,80 @@
+// SyncGroup, versions 0 to 5. Members wait for the leader's assignment, which is committed to the log before any member
+// receives it, so that it survives a coordinator failover.
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "groups/classic/rebalance.h"
+#include "groups/classic_members.h"
+#include "groups/group_records.h"
+#include "groups/operations.h"
+
+namespace moldau::groups {
+namespace {
+
+using enum ClassicState;
+
+bool differs(const std::optional<std::string>& claimed, const std::optional<std::string>& actual) {
+  return claimed && actual && *claimed != *actual;
+}
+
+ErrorCode validate(const ClassicGroup& group, const protocol::SyncGroupRequest& request) {
+  const ErrorCode error = validate_member(group, request.member_id, request.group_instance_id);
+  if (error != ErrorCode::none) return error;
+  if (request.generation_id != group.generation) return ErrorCode::illegal_generation;
+  if (differs(request.protocol_type, group.protocol_type) || differs(request.protocol_name, group.protocol_name)) {
+    return ErrorCode::inconsistent_group_protocol;
+  }
+  return group.state == preparing_rebalance ? ErrorCode::rebalance_in_progress : ErrorCode::none;
+}
+
+void store_assignment(Turn& turn, const ClassicRef& ref, const protocol::SyncGroupRequest& request) {
+  PendingAssignment pending{.group = ref.id, .generation = ref.group.generation};
+  std::size_t missing = ref.group.members.size();
+  for (const auto& entry : request.assignments) {
+    if (!ref.group.members.contains(entry.member_id)) continue;
+    if (pending.assignments.insert_or_assign(entry.member_id, entry.assignment).second) --missing;
+  }
+  if (missing > 0) log_warning("group {}: the leader provided no assignment for {} members", ref.id, missing);
+  if (MOLDAU_MUTANT("assignment-told-before-append")) {
+    append(turn, {group_record(ref.id, ref.group, pending.assignments)});
+    return propagate_assignment(turn, ref, pending.assignments);
+  }
+  append(turn, {group_record(ref.id, ref.group, pending.assignments)}).then = std::move(pending);
+}
+
+}  // namespace
+
+void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& request) {
+  const ParkedRequest parked{call.token, call.version};
+  const auto reject_sync = [&](ErrorCode error) { send_sync_response(turn, parked, {.error_code = error}); };
+  if (call.version >= 5 && (!request.protocol_type || !request.protocol_name)) {
+    return reject_sync(ErrorCode::inconsistent_group_protocol);
+  }
+  if (request.group_id.empty()) return reject_sync(ErrorCode::invalid_group_id);
+  Group* found = find_group(turn.shard, request.group_id);
+  if (const ConsumerGroup* consumer = as_consumer(found)) return sync_in_consumer_group(turn, call, request, *consumer);
+  ClassicGroup* group = as_classic(found);
+  if (group == nullptr || group->state == empty) return reject_sync(ErrorCode::unknown_member_id);
+  const ErrorCode error = validate(*group, request);
+  if (error != ErrorCode::none) return reject_sync(error);
+  const ClassicRef ref{found->id, *group};
+  ClassicMember& member = *find_member(*group, request.member_id);
+  mark_synced(turn, ref, member.id);
+  if (group->state == stable) {
+    protocol::SyncGroupResponse response;
+    response.protocol_type = group->protocol_type;
+    response.protocol_name = group->protocol_name;
+    response.assignment = member.assignment;
+    // After a failover, this generation may exist only in the new partition leader's log. If that record were lost, the
+    // generation id would be reused for a different assignment, so wait until it is committed.
+    if (turn.shard.uncommitted_tail == 0) return send_sync_response(turn, parked, std::move(response));
+    if (turn.shard.is_tail_timed_out) return reject_sync(ErrorCode::coordinator_not_available);
+    return reply_after_commit(turn, call, std::move(response));
+  }
+  // If the member already has a parked request from another connection, that one gets REBALANCE_IN_PROGRESS.
+  complete_parked_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
+  member.awaiting_sync = parked;
+  if (is_leader(*group, member.id)) store_assignment(turn, ref, request);
+}
+
+}  // namespace moldau::groups

@@ -1,0 +1,49 @@
+// Topic metadata for consumer groups (KIP-848): resolves subscribed topics, detects changes to them, and computes the
+// target assignment.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/persistent_map.h"
+#include "groups/assignors/assignor.h"
+#include "groups/consumer/consumer_group.h"
+#include "metadata/image.h"
+
+namespace moldau::groups {
+
+// Topics and racks as of the latest request, with cached per-topic hashes (KIP-1101). One per coordinator.
+class TopicView {
+ public:
+  // Switches to a new metadata image.
+  void update(metadata::MetadataImagePtr image);
+  // Incremented on any change to a topic or broker. Never 0.
+  [[nodiscard]] uint64_t version() const { return version_; }
+  // Offset of the last metadata image in which topics were found to be created or deleted.
+  [[nodiscard]] int64_t names_changed_at() const { return names_changed_at_; }
+  [[nodiscard]] const metadata::MetadataImage& image() const { return *image_; }
+
+  // The hash of all subscribed topics.
+  [[nodiscard]] int64_t hash_of(const std::set<std::string>& topics);
+  // The ids of the given topics, skipping unknown ones.
+  [[nodiscard]] std::set<Uuid> ids_of(const std::vector<std::string>& topics) const;
+
+ private:
+  struct CachedHash {
+    metadata::TopicPtr topic;
+    int64_t hash = 0;
+  };
+  metadata::MetadataImagePtr image_ = std::make_shared<const metadata::MetadataImage>();
+  uint64_t version_ = 1;
+  int64_t names_changed_at_ = 0;
+  std::map<std::string, CachedHash> hashes_;
+};
+
+// Computes the target assignment of all members. Returns one entry for each member.
+[[nodiscard]] std::map<std::string, PartitionsPtr> compute_target(const ConsumerGroup& group, const TopicView& topics,
+                                                                  Assignor assignor);
+
+}  // namespace moldau::groups

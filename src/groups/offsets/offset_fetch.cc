@@ -1,0 +1,143 @@
+// OffsetFetch, versions 1 to 10, for one group. A missing offset is reported as -1 without an error, even if the group
+// does not exist.
+
+#include "base/mutant.h"
+#include "groups/cleanup.h"
+#include "groups/consumer/consumer_commits.h"
+#include "groups/error_responses.h"
+#include "groups/operations.h"
+#include "groups/streams/streams_commits.h"
+
+namespace moldau::groups {
+namespace {
+
+using protocol::OffsetFetchResponse;
+using RequestedGroup = protocol::OffsetFetchRequest::OffsetFetchRequestGroup;
+using OffsetFetchGroupResponse = OffsetFetchResponse::OffsetFetchResponseGroup;
+using OffsetFetchPartitionResponse = OffsetFetchResponse::OffsetFetchResponsePartitions;
+
+OffsetFetchPartitionResponse no_offset(int32_t partition, ErrorCode error) {
+  OffsetFetchPartitionResponse response;
+  response.partition_index = partition;
+  response.committed_offset = -1;
+  response.metadata = "";
+  response.error_code = error;
+  return response;
+}
+
+OffsetFetchPartitionResponse offset_response(int32_t partition, const CommittedOffset& offset) {
+  OffsetFetchPartitionResponse response;
+  response.partition_index = partition;
+  response.committed_offset = offset.offset;
+  response.committed_leader_epoch = offset.leader_epoch;
+  response.metadata = offset.metadata;
+  return response;
+}
+
+// A fetch with require_stable reads the latest offset and waits for its record to be committed. Other fetches read the
+// last committed value. However, a new partition leader does not yet know which records are committed, and must not
+// return an offset older than one that the previous leader acknowledged. It therefore also reads the latest offset and
+// waits. If replication times out, it stops waiting. This is safe because the consumer that sent the offset has already
+// processed the records before it.
+bool reads_latest(const ShardState& shard, const OffsetFetchGroup& request) {
+  return request.require_stable || (shard.uncommitted_tail != 0 && !MOLDAU_MUTANT("unconfirmed-offsets-taken-back"));
+}
+bool waits_for_latest(const ShardState& shard, const OffsetFetchGroup& request) {
+  return request.require_stable || (shard.uncommitted_tail != 0 && !shard.is_tail_timed_out);
+}
+const std::optional<CommittedOffset>& visible_offset(const ShardState& shard, const OffsetFetchGroup& request,
+                                                     const OffsetEntry& entry) {
+  return reads_latest(shard, request) ? entry.latest : entry.committed();
+}
+
+void fetch_requested(const ShardState& shard, const OffsetFetchGroup& request, bool exists,
+                     OffsetFetchGroupResponse& response, protocol::ResponseBudget::Part& part) {
+  const std::string& id = request.group.group_id;
+  for (const auto& topic : *request.group.topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    out.topic_id = topic.topic_id;
+    const TopicOffsetFilter filter(shard, topic.name, topic.topic_id);
+    out.partitions.reserve(topic.partition_indexes.size());
+    for (const int32_t partition : topic.partition_indexes) {
+      if (part.is_full()) return;
+      const OffsetEntry* entry = exists ? shard.offsets.find(id, topic.name, partition) : nullptr;
+      const CommittedOffset* offset = nullptr;
+      if (entry != nullptr && visible_offset(shard, request, *entry)) offset = &*visible_offset(shard, request, *entry);
+      // KIP-447: the client must retry until the transaction ends. If it resumed from the older offset and the
+      // transaction then committed, records would be processed twice.
+      if (request.require_stable && shard.offsets.has_pending(id, topic.name, partition)) {
+        out.partitions.push_back(no_offset(partition, ErrorCode::unstable_offset_commit));
+      } else if (offset == nullptr || !filter.includes(*offset)) {
+        out.partitions.push_back(no_offset(partition, ErrorCode::none));
+      } else {
+        out.partitions.push_back(offset_response(partition, *offset));
+      }
+      part.add(out.partitions.back());
+    }
+  }
+}
+
+void fetch_all(const ShardState& shard, const OffsetFetchGroup& request, bool exists,
+               OffsetFetchGroupResponse& response, protocol::ResponseBudget::Part& part) {
+  const std::string& id = request.group.group_id;
+  const TopicOffsets* topics = exists ? shard.offsets.group_offsets(id) : nullptr;
+  if (topics == nullptr) return;
+  for (const auto& [topic, partitions] : *topics) {
+    OffsetFetchResponse::OffsetFetchResponseTopics out;
+    out.name = topic;
+    part.add(out);
+    const TopicOffsetFilter filter(shard, topic);
+    for (const auto& [partition, entry] : partitions) {
+      if (part.is_full()) return;
+      const auto& offset = visible_offset(shard, request, entry);
+      if (!offset || !filter.includes(*offset)) continue;
+      const bool is_unstable = request.require_stable && shard.offsets.has_pending(id, topic, partition);
+      out.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
+                                           : offset_response(partition, *offset));
+      part.add(out.partitions.back());
+    }
+    if (!out.partitions.empty()) response.topics.push_back(std::move(out));
+  }
+}
+
+ErrorCode validate(const Group& group, const OffsetFetchGroup& request) {
+  const auto& [member_id, member_epoch] = std::tie(request.group.member_id, request.group.member_epoch);
+  if (const auto* consumer = std::get_if<ConsumerGroup>(&group.kind))
+    return validate_fetch(*consumer, member_id, member_epoch);
+  if (std::holds_alternative<ShareGroup>(group.kind)) return ErrorCode::group_id_not_found;
+  if (const auto* streams = std::get_if<StreamsGroup>(&group.kind))
+    return validate_fetch(*streams, member_id, member_epoch);
+  return ErrorCode::none;
+}
+
+}  // namespace
+
+void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request) {
+  const Group* group = find_group(turn.shard, request.group.group_id);
+  // Offsets survive a change of group type, so serve them even while the group is being recreated for another protocol.
+  bool exists = group != nullptr;
+  const bool is_known = exists && (reads_latest(turn.shard, request) || is_visible(*group));
+  const ErrorCode error = is_known ? validate(*group, request) : ErrorCode::none;
+  if (error == ErrorCode::group_id_not_found)
+    exists = false;
+  else if (error != ErrorCode::none)
+    return reply(turn, call.token, offset_fetch_error(request.group, call.version, error));
+  OffsetFetchGroupResponse response;
+  response.group_id = request.group.group_id;
+  protocol::ResponseBudget::Part part(call.budget);
+  if (request.group.topics) {
+    fetch_requested(turn.shard, request, exists, response, part);
+  } else {
+    fetch_all(turn.shard, request, exists, response, part);
+  }
+  if (const ErrorCode budget_error = part.reserve(); budget_error != ErrorCode::none)
+    return reply(turn, call.token, offset_fetch_error(request.group, call.version, budget_error));
+  if (waits_for_latest(turn.shard, request)) {
+    reply_after_commit(turn, call, std::move(response));
+  } else {
+    reply(turn, call.token, std::move(response));
+  }
+}
+
+}  // namespace moldau::groups
