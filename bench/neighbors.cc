@@ -11,7 +11,7 @@
 #include "protocol/batch_builder.h"
 #include "runtime/real/environment.h"
 #include "runtime/scope.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/open_files.h"
 
 namespace moldau::bench {

@@ -17,7 +17,7 @@
 #include "coordinators/share_readers.h"
 #include "coordinators/transaction_coordinators.h"
 #include "quorum/controller_channel.h"
-#include "replicas/replica_mover.h"
+#include "replicas/maintenance/replica_mover.h"
 #include "replicas/replicas.h"
 #include "schedules/schedules.h"
 #include "telemetry/client_telemetry.h"

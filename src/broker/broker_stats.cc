@@ -5,9 +5,9 @@
 #include "broker/partition_requests.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
-#include "storage/log_bytes.h"
+#include "storage/log/log_bytes.h"
 
 namespace moldau::broker {
 

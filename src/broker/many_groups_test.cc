@@ -9,7 +9,7 @@
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/offset_commit_request.h"
 #include "protocol/messages/offset_commit_response.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::broker {
 

@@ -3,7 +3,7 @@
 #include "protocol/messages/consumer_group_heartbeat_response.h"
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 #include "security/rule_authorizer_for_test.h"
 
 namespace moldau::broker {

@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "protocol/batch_error.h"
-#include "storage/index_check.h"
+#include "storage/segment/index_check.h"
 
 namespace moldau::cli {
 

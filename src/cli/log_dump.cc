@@ -15,10 +15,10 @@
 #include "cli/units.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
-#include "storage/offset_index.h"
-#include "storage/producer_snapshot.h"
-#include "storage/time_index.h"
-#include "storage/transaction_index.h"
+#include "storage/producers/producer_snapshot.h"
+#include "storage/segment/offset_index.h"
+#include "storage/segment/time_index.h"
+#include "storage/segment/transaction_index.h"
 
 namespace moldau::cli {
 

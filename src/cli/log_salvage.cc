@@ -13,7 +13,7 @@
 #include "cli/units.h"
 #include "quorum/raft/format.h"
 #include "runtime/real/environment.h"
-#include "storage/salvage.h"
+#include "storage/salvage/salvage.h"
 
 namespace moldau::cli {
 

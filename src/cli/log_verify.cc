@@ -13,10 +13,10 @@
 #include "cli/progress.h"
 #include "cli/units.h"
 #include "storage/checkpoints.h"
-#include "storage/index_check.h"
-#include "storage/offset_index.h"
-#include "storage/producer_snapshot.h"
-#include "storage/time_index.h"
+#include "storage/producers/producer_snapshot.h"
+#include "storage/segment/index_check.h"
+#include "storage/segment/offset_index.h"
+#include "storage/segment/time_index.h"
 
 namespace moldau::cli {
 

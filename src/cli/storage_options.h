@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "metadata/config/load_node_config.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::cli {
 

@@ -6,7 +6,7 @@
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/topic_name.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::coordinators {
 namespace {

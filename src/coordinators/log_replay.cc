@@ -3,7 +3,7 @@
 #include "base/mutant.h"
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
-#include "storage/log_bytes.h"
+#include "storage/log/log_bytes.h"
 
 namespace moldau::coordinators {
 

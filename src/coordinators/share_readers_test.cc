@@ -28,7 +28,7 @@
 #include "protocol/messages/share_fetch_response.h"
 #include "protocol/messages/share_group_heartbeat_request.h"
 #include "protocol/messages/share_group_heartbeat_response.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 #include "security/rule_authorizer_for_test.h"
 
 namespace moldau::coordinators {

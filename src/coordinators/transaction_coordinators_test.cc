@@ -25,7 +25,7 @@
 #include "protocol/messages/produce_response.h"
 #include "protocol/messages/txn_offset_commit_request.h"
 #include "protocol/messages/txn_offset_commit_response.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::coordinators {
 namespace {

@@ -1,7 +1,7 @@
 // Tests for a full metadata log disk: failed changes are never acknowledged, and writes resume once space is freed.
 #include <set>
 
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::quorum {
 

@@ -10,8 +10,8 @@
 #include "quorum/raft/format.h"
 #include "storage/batch_scanner.h"
 #include "storage/checkpoints.h"
-#include "storage/corruption_check.h"
 #include "storage/file_names.h"
+#include "storage/salvage/corruption_check.h"
 
 namespace moldau::quorum {
 

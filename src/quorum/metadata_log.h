@@ -17,7 +17,7 @@
 #include "quorum/raft/quorum.h"
 #include "quorum/raft/quorum_state.h"
 #include "quorum/raft/snapshot_file.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/open_files.h"
 
 namespace moldau::quorum {

@@ -1,5 +1,5 @@
 // Tests that the metadata log stays bounded: snapshots replace old records, and old snapshots are deleted (KIP-630).
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::quorum {
 

@@ -3,7 +3,7 @@
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
 #include "quorum/raft/format.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::quorum {
 

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "base/log.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 #include "replicas/topic_settings.h"
 

@@ -1,5 +1,5 @@
 // Deleting a topic with many partitions: clients do not wait for the file operations, and directory syncs are batched.
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::replicas {
 namespace {

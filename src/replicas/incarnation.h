@@ -6,7 +6,7 @@
 
 #include "base/uuid.h"
 #include "metadata/image.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::replicas {
 

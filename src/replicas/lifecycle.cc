@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::replicas {
 

@@ -1,6 +1,6 @@
 #include "replicas/lifecycle.h"
 
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::replicas {
 namespace {

@@ -22,8 +22,8 @@
 #include "replicas/partition_context.h"
 #include "replicas/replication/leader_replica.h"
 #include "runtime/keyed_mutex.h"
-#include "storage/group_commit.h"
-#include "storage/log.h"
+#include "storage/directory/group_commit.h"
+#include "storage/log/log.h"
 
 namespace moldau::replicas {
 

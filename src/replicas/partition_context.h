@@ -8,7 +8,7 @@
 #include "base/metrics.h"
 #include "replicas/replication/leader_replica.h"
 #include "replicas/replication_throttle.h"
-#include "storage/tail_cache.h"
+#include "storage/log/tail_cache.h"
 
 namespace moldau::replicas {
 

@@ -2,7 +2,7 @@
 // applied to the new one, even after a power loss before the next checkpoint.
 #include "protocol/messages/metadata_request.h"
 #include "protocol/messages/metadata_response.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::replicas {
 

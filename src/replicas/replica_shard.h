@@ -18,7 +18,7 @@
 #include "replicas/partition_context.h"
 #include "runtime/environment.h"
 #include "runtime/signal.h"
-#include "storage/group_commit.h"
+#include "storage/directory/group_commit.h"
 #include "storage/log_config.h"
 #include "storage/open_files.h"
 

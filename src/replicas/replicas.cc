@@ -4,7 +4,7 @@
 
 #include "metadata/config/broker_layers.h"
 #include "metadata/config/topic_defaults.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 
 namespace moldau::replicas {

@@ -8,10 +8,10 @@
 #include "base/mutant.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/legacy_batch.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/peer_replica.h"
 #include "replicas/replication/follower_replica.h"
-#include "storage/segment_verification.h"
+#include "storage/segment/segment_verification.h"
 
 namespace moldau::replicas {
 

@@ -1,5 +1,5 @@
 // A partition whose log cannot be opened is offline, keeps its files and checkpoints, and does not affect others.
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::replicas {
 

@@ -6,7 +6,7 @@
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/fetch_response.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/log_directories_for_test.h"
 #include "schedules/delivery/record_times.h"
 #include "schedules/schedule.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/mutant.h"
 #include "protocol/legacy_batch.h"
-#include "storage/segment_verification.h"
+#include "storage/segment/segment_verification.h"
 
 namespace moldau::schedules {
 

@@ -3,7 +3,7 @@
 #include "controller/local_node.h"
 #include "quorum/raft/format.h"
 #include "quorum/raft/snapshot_file.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::server {
 

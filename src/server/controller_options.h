@@ -5,7 +5,7 @@
 #include "metadata/config/load_node_config.h"
 #include "metadata/new_cluster.h"
 #include "quorum/raft/quorum.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/replicas.h"
 #include "runtime/environment.h"
 

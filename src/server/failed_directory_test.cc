@@ -1,6 +1,6 @@
 // A broker with a failed log directory shuts down only if it cannot notify the controller, which would otherwise keep
 // it as the leader of partitions that it cannot serve (KIP-858).
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "server/cluster_for_test.h"
 
 namespace moldau::server {

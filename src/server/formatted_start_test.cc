@@ -4,8 +4,8 @@
 #include <iterator>
 
 #include "metadata/new_cluster.h"
-#include "replicas/directory_set.h"
-#include "replicas/log_directories_for_test.h"
+#include "replicas/directories/directory_set.h"
+#include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::server {
 namespace {

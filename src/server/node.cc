@@ -10,7 +10,7 @@
 #include "protocol/topic_name.h"
 #include "quorum/raft/format.h"
 #include "replicas/closing.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/incarnation.h"
 #include "runtime/descriptor_budget.h"
 #include "server/controller_options.h"

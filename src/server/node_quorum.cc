@@ -10,7 +10,7 @@
 #include "quorum/controller_connection.h"
 #include "quorum/raft/format.h"
 #include "replicas/apply_metadata.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "server/controller_options.h"
 
 namespace moldau::server {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/log_for_test.h"
+#include "storage/log/log_for_test.h"
 
 namespace moldau::storage::test {
 namespace {

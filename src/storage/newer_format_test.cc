@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "storage/corruption_check.h"
-#include "storage/log_for_test.h"
+#include "storage/log/log_for_test.h"
+#include "storage/salvage/corruption_check.h"
 
 namespace moldau::storage::test {
 namespace {

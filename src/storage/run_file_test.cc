@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/log_directory.h"
+#include "storage/directory/log_directory.h"
 #include "storage/memory_world_for_test.h"
 
 namespace moldau::storage::test {

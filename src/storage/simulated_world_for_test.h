@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "runtime/simulated/world.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/open_files.h"
 
 namespace moldau::storage::test {

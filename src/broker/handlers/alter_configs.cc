@@ -20,7 +20,7 @@
 #include "broker/schedule_access.h"
 #include "broker/validate_broker_configs.h"
 #include "metadata/config/config_value.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 
 namespace moldau::broker {
 

@@ -8,8 +8,8 @@
 #include "broker/reply.h"
 #include "protocol/messages/alter_replica_log_dirs_request.h"
 #include "protocol/messages/alter_replica_log_dirs_response.h"
-#include "replicas/directory_set.h"
-#include "replicas/replica_mover.h"
+#include "replicas/directories/directory_set.h"
+#include "replicas/maintenance/replica_mover.h"
 
 namespace moldau::broker {
 

@@ -7,7 +7,7 @@
 #include "broker/reply.h"
 #include "protocol/messages/describe_log_dirs_request.h"
 #include "protocol/messages/describe_log_dirs_response.h"
-#include "replicas/directory_set.h"
+#include "replicas/directories/directory_set.h"
 #include "replicas/partition.h"
 
 namespace moldau::broker {

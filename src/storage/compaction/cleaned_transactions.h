@@ -16,7 +16,7 @@
 
 #include "protocol/control_record.h"
 #include "protocol/record_batch.h"
-#include "storage/transaction_index.h"
+#include "storage/segment/transaction_index.h"
 
 namespace moldau::storage {
 

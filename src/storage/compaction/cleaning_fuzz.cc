@@ -2,7 +2,7 @@
 // the output must be cleanable again. Checksums are fixed up so that the fuzzer gets past CRC validation.
 #include "base/log.h"
 #include "storage/compaction/cleanable_log.h"
-#include "storage/log_for_test.h"
+#include "storage/log/log_for_test.h"
 
 namespace moldau::storage {
 namespace {

@@ -12,7 +12,7 @@
 #include <set>
 
 #include "storage/compaction/cleanable_log.h"
-#include "storage/log_for_test.h"
+#include "storage/log/log_for_test.h"
 #include "storage/simulated_world_for_test.h"
 
 namespace moldau::storage::test {

@@ -5,7 +5,7 @@
 #include "protocol/legacy_batch.h"
 #include "storage/compaction/cleanable_log.h"
 #include "storage/legacy_messages_for_test.h"
-#include "storage/log_for_test.h"
+#include "storage/log/log_for_test.h"
 
 namespace moldau::storage::test {
 namespace {

@@ -5,9 +5,9 @@
 #include "base/mutant.h"
 #include "storage/compaction/offset_map_builder.h"
 #include "storage/compaction/segment_groups.h"
-#include "storage/compaction/segment_reader.h"
 #include "storage/run_file.h"
-#include "storage/segment_verification.h"
+#include "storage/segment/segment_reader.h"
+#include "storage/segment/segment_verification.h"
 
 namespace moldau::storage {
 

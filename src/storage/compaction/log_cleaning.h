@@ -12,7 +12,7 @@
 
 #include "storage/compaction/batch_filter.h"
 #include "storage/compaction/offset_map.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 namespace moldau::storage {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "storage/file_names.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/model/log_scenario_for_test.h"
 
 namespace moldau::storage::test {

@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "storage/compaction/cleanable_log.h"
-#include "storage/future_log.h"
-#include "storage/log.h"
+#include "storage/directory/future_log.h"
+#include "storage/log/log.h"
 #include "storage/model/log_scenario_for_test.h"
 #include "storage/partition_directory.h"
 

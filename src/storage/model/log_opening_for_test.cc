@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
+#include "storage/directory/future_log.h"
 #include "storage/file_names.h"
-#include "storage/future_log.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/model/log_scenario_for_test.h"
 #include "storage/partition_directory.h"
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "runtime/simulated/simulated_environment.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/partition_directory.h"
 
 namespace moldau::storage::test {

@@ -5,7 +5,7 @@
 #include <cerrno>
 
 #include "protocol/batch_builder.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 #include "storage/model/log_scenario_for_test.h"
 #include "storage/run_file.h"
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "protocol/record_batch.h"
-#include "storage/log_types.h"
+#include "storage/log/log_types.h"
 
 namespace moldau::storage::test {
 

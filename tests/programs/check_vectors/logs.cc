@@ -11,7 +11,7 @@
 #include "check_vectors/kinds.h"
 #include "protocol/record_batch.h"
 #include "storage/compaction/cleanable_log.h"
-#include "storage/log_for_test.h"
+#include "storage/log/log_for_test.h"
 
 namespace moldau::vectors {
 

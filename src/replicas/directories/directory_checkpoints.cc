@@ -1,0 +1,232 @@
+// Writes the checkpoint files of each log directory, from offsets that all shards contribute.
+#include <array>
+#include <iterator>
+#include <utility>
+
+#include "base/log.h"
+#include "replicas/directories/directory_set.h"
+#include "replicas/partition.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+using storage::PartitionOffset;
+
+namespace {
+
+using Offsets = std::vector<PartitionOffset>;
+
+constexpr auto name_of = [](const auto& entry) { return std::tie(entry.topic, entry.partition); };
+
+struct CheckpointEntries {
+  Offsets recovery_points;
+  Offsets log_starts;
+  Offsets high_watermarks;
+  std::vector<storage::SealEntry> seals;
+};
+using ByDirectory = std::unordered_map<std::string, CheckpointEntries>;
+
+using SealsByDirectory = std::unordered_map<std::string, std::vector<storage::SealEntry>>;
+
+void collect(const storage::Log& log, SealsByDirectory& into) {
+  into[log.log_dir()].push_back(
+      {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = log.seal()});
+}
+
+// Includes future logs. As in Kafka, their checkpoint entries use the plain topic and partition.
+SealsByDirectory collect_shard_seals(const ReplicaShard& shard) {
+  SealsByDirectory all;
+  for (const auto& [key, partition] : shard.partitions) {
+    if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().mark_caught_up();
+    collect(partition->log(), all);
+  }
+  for (const auto& [key, future] : shard.futures) collect(*future, all);
+  return all;
+}
+
+// Keeps the checkpoint entries of logs that could not be opened. Without its log start offset, such a log would expose
+// deleted records again once it can be opened.
+void keep_unopened(const LogDir& directory, CheckpointEntries& entries) {
+  if (std::ranges::all_of(directory.found, [](const auto& entry) { return entry.second == LogDir::LoadState::opened; }))
+    return;
+  for (const storage::FoundPartition& found : directory.files->found()) {
+    const auto& [topic, partition, kind] = found.partition;
+    if (kind != storage::PartitionDirectoryKind::live ||
+        directory.found.at(found.name).load() == LogDir::LoadState::opened)
+      continue;
+    const auto kept = directory.files->checkpointed(topic, partition);
+    if (kept.recovery_point) entries.recovery_points.push_back({topic, partition, *kept.recovery_point});
+    if (kept.log_start) entries.log_starts.push_back({topic, partition, *kept.log_start});
+    if (kept.high_watermark) entries.high_watermarks.push_back({topic, partition, *kept.high_watermark});
+    const storage::SealEntry* sealed = directory.files->seal().find(topic, partition);
+    entries.seals.push_back(sealed != nullptr
+                                ? *sealed
+                                : storage::SealEntry{.topic = topic,
+                                                     .partition = partition,
+                                                     .log = {.recovery_point = kept.recovery_point.value_or(Offset(0)),
+                                                             .log_start = kept.log_start.value_or(Offset(0))}});
+  }
+  for (Offsets* list : {&entries.recovery_points, &entries.log_starts, &entries.high_watermarks})
+    std::ranges::sort(*list, {}, name_of);
+  std::ranges::sort(entries.seals, {}, name_of);
+}
+
+// Sorts once for all checkpoint files, and sorts only pointers: this runs every few seconds, even for idle partitions.
+CheckpointEntries merge_seals(std::vector<SealsByDirectory>& per_shard, const std::string& path) {
+  std::vector<storage::SealEntry*> sorted;
+  for (SealsByDirectory& shard_seals : per_shard)
+    for (storage::SealEntry& entry : shard_seals[path]) sorted.push_back(&entry);
+  std::ranges::sort(sorted, {}, [](const storage::SealEntry* entry) { return name_of(*entry); });
+  CheckpointEntries entries;
+  entries.recovery_points.reserve(sorted.size());
+  entries.high_watermarks.reserve(sorted.size());
+  entries.seals.reserve(sorted.size());
+  for (storage::SealEntry* entry : sorted) {
+    const storage::LogSeal& log = entry->log;
+    entries.recovery_points.push_back({entry->topic, entry->partition, log.recovery_point});
+    entries.high_watermarks.push_back({entry->topic, entry->partition, log.high_watermark});
+    if (log.log_start > Offset(0)) entries.log_starts.push_back({entry->topic, entry->partition, log.log_start});
+    entries.seals.push_back(std::move(*entry));
+  }
+  return entries;
+}
+
+task<ByDirectory> collect_all(Replicas& replicas) {
+  std::vector<SealsByDirectory> per_shard = co_await replicas.shards.on_all(collect_shard_seals);
+  ByDirectory all;
+  for (const auto& directory : replicas.directories->directories()) {
+    CheckpointEntries& entries = all[directory->path()] = merge_seals(per_shard, directory->path());
+    keep_unopened(*directory, entries);
+  }
+  co_return all;
+}
+
+// Skips the write if the file already has these offsets, so that an idle node does not wake its disk.
+template <class Write>
+task<void> write_if_changed(storage::LogDirectory& directory, Offsets offsets, Offsets& written, Write write) {
+  if (directory.is_offline() || offsets == written) co_return;
+  const auto done = co_await (directory.*write)(offsets);
+  if (done)
+    written = std::move(offsets);
+  else
+    log_error("{}", done.error().message);
+}
+
+task<storage::log_result<>> replace_seal(LogDir& directory, storage::DirectorySeal seal) {
+  if (directory.is_offline() || seal == directory.written_seal) co_return storage::log_result<>{};
+  MOLDAU_CO_CHECK(co_await directory.files->write_seal(seal));
+  directory.written_seal = std::move(seal);
+  co_return storage::log_result<>{};
+}
+
+task<void> write_seals(Replicas& replicas, ByDirectory& all, bool is_final) {
+  for (const auto& directory : replicas.directories->directories()) {
+    storage::DirectorySeal seal{replicas.broker_epoch, is_final, std::move(all[directory->path()].seals)};
+    for (storage::SealEntry& entry : seal.entries)
+      for (const PartitionOffset& cleaned :
+           std::ranges::equal_range(directory->written_cleaner_offsets, name_of(std::as_const(entry)), {}, name_of))
+        entry.cleaner_offset = cleaned.offset;
+    if (const auto written = co_await replace_seal(*directory, std::move(seal)); !written)
+      log_error("{}", written.error().message);
+  }
+}
+
+// Finds a partition's entry in a checkpoint sorted by name. The range has at most one element.
+std::ranges::subrange<Offsets::const_iterator> entry_of(const Offsets& offsets, const LogSpec& spec) {
+  return std::ranges::equal_range(offsets, std::tie(spec.topic, spec.partition), {}, name_of);
+}
+
+bool is_checkpointed(const LogDir& directory, const LogSpec& spec) {
+  return std::ranges::any_of(std::array{&directory.written_recovery_points, &directory.written_log_starts,
+                                        &directory.written_high_watermarks, &directory.written_cleaner_offsets},
+                             [&](const Offsets* written) { return !entry_of(*written, spec).empty(); });
+}
+
+// Removes one partition from a checkpoint file. `written` is the file's current content.
+template <class Write>
+task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Offsets& written, const LogSpec& spec,
+                                            Write write) {
+  const auto stale = entry_of(written, spec);
+  if (stale.empty()) co_return storage::log_result<>{};
+  Offsets kept(written.cbegin(), stale.begin());
+  kept.insert(kept.end(), stale.end(), written.cend());
+  MOLDAU_CO_CHECK(co_await (directory.*write)(kept));
+  written = std::move(kept);
+  co_return storage::log_result<>{};
+}
+
+}  // namespace
+
+task<storage::log_result<LogDir*>> DirectorySet::place_log(Replicas& replicas, const LogSpec& spec) {
+  LogDir* target = choose_directory(spec);
+  if (target == nullptr) co_return target;
+  // Thousands of partitions may be recreated together. The first one purges all deleted partitions from the
+  // checkpoints; otherwise each would rewrite the files.
+  if (spec.is_new && is_checkpointed(*target, spec)) co_await prune_checkpoints(replicas);
+  const auto removed = co_await remove_checkpoint_entries(*target, spec);
+  if (removed) co_return target;
+  --target->partitions;
+  co_return fail(storage::Error(removed.error()));
+}
+
+task<void> DirectorySet::prune_checkpoints(Replicas& replicas) {
+  co_await checkpoint_recovery_points(replicas);
+  co_await checkpoint_high_watermarks(replicas);
+  const auto lock = co_await checkpoint_mutex_.lock();
+  for (const auto& directory : directories_) {
+    Offsets cleaned;
+    std::ranges::set_intersection(directory->written_cleaner_offsets, directory->written_recovery_points,
+                                  std::back_inserter(cleaned), {}, name_of, name_of);
+    co_await write_if_changed(*directory->files, std::move(cleaned), directory->written_cleaner_offsets,
+                              &storage::LogDirectory::write_cleaner_offsets);
+  }
+}
+
+task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& directory, const LogSpec& spec) {
+  using storage::LogDirectory;
+  const auto lock = co_await checkpoint_mutex_.lock();
+  const auto remove_entry = [&](Offsets& written, auto write) {
+    return rewrite_without(*directory.files, written, spec, write);
+  };
+  // Keep the seal entry during startup, when it is the evidence that a log is missing.
+  if (const auto* sealed = directory.written_seal.find(spec.topic, spec.partition);
+      sealed != nullptr && sealed->topic_id == spec.topic_id && !loading_) {
+    storage::DirectorySeal seal = directory.written_seal;
+    seal.entries.erase(seal.entries.begin() + (sealed - directory.written_seal.entries.data()));
+    MOLDAU_CO_CHECK(co_await replace_seal(directory, std::move(seal)));
+  }
+  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_log_starts, &LogDirectory::write_log_starts));
+  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_recovery_points, &LogDirectory::write_recovery_points));
+  MOLDAU_CO_CHECK(co_await remove_entry(directory.written_high_watermarks, &LogDirectory::write_high_watermarks));
+  co_return co_await remove_entry(directory.written_cleaner_offsets, &LogDirectory::write_cleaner_offsets);
+}
+
+task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
+  const auto lock = co_await checkpoint_mutex_.lock();
+  ByDirectory all = co_await collect_all(replicas);
+  co_await write_seals(replicas, all, false);
+  for (const auto& directory : directories_)
+    co_await write_if_changed(*directory->files, std::move(all[directory->path()].high_watermarks),
+                              directory->written_high_watermarks, &storage::LogDirectory::write_high_watermarks);
+}
+
+task<void> DirectorySet::checkpoint_recovery_points(Replicas& replicas) {
+  const auto lock = co_await checkpoint_mutex_.lock();
+  ByDirectory all = co_await collect_all(replicas);
+  co_await write_seals(replicas, all, false);
+  for (const auto& directory : directories_) {
+    CheckpointEntries& entries = all[directory->path()];
+    co_await write_if_changed(*directory->files, std::move(entries.recovery_points), directory->written_recovery_points,
+                              &storage::LogDirectory::write_recovery_points);
+    co_await write_if_changed(*directory->files, std::move(entries.log_starts), directory->written_log_starts,
+                              &storage::LogDirectory::write_log_starts);
+  }
+}
+
+task<void> DirectorySet::seal(Replicas& replicas, bool is_final) {
+  const auto lock = co_await checkpoint_mutex_.lock();
+  ByDirectory all = co_await collect_all(replicas);
+  co_await write_seals(replicas, all, is_final);
+}
+
+}  // namespace moldau::replicas

@@ -1,0 +1,239 @@
+// Finds or creates a replica's log: searches the log directories, resolves duplicates and future logs left by an
+// interrupted move, and chooses the directory for a new log.
+#include "base/log.h"
+#include "base/mutant.h"
+#include "metadata/image.h"
+#include "replicas/directories/directory_set.h"
+#include "storage/directory/future_log.h"
+
+namespace moldau::replicas {
+
+using protocol::ErrorCode;
+using runtime::task;
+using storage::Log;
+using storage::log_result;
+using storage::PartitionDirectoryKind;
+using LogPtr = std::unique_ptr<Log>;
+
+// The directories that contain a current (not future) log of the partition. There are two if the node stopped while
+// promoting a future log.
+task<std::vector<LogDir*>> DirectorySet::directories_containing(const std::string& name) {
+  std::vector<LogDir*> holders;
+  const bool loading = loading_.load(std::memory_order_acquire);
+  for (const auto& directory : directories_) {
+    if (directory->is_offline()) continue;
+    if (loading ? directory->found.contains(name)
+                : (co_await environment_.files().status(directory->path() + "/" + name)).has_value())
+      holders.push_back(directory.get());
+  }
+  co_return holders;
+}
+
+storage::LogOptions DirectorySet::options_of(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
+                                             const std::string& name) const {
+  storage::LogOptions options;
+  options.topic = spec.topic;
+  options.partition = spec.partition;
+  options.topic_id = spec.topic_id;
+  options.leader_epoch = spec.leader_epoch;
+  options.keeps_manifest = true;
+  const auto found = directory.found.find(name);
+  if (found != directory.found.end() && found->second.load() != LogDir::LoadState::opened)
+    directory.files->fill(options);
+  else
+    options.had_clean_shutdown = true;  // there is nothing to recover
+  options.environment = &environment_;
+  options.open_files = &shard.open_files;
+  options.health = directory.files->health();
+  options.directory = directory.path() + "/" + name;
+  options.config = spec.config;
+  options.clock = &shard.replicas.clock;
+  options.producers = shard.producers;
+  return options;
+}
+
+task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
+                                               std::string name) {
+  const auto found = directory.found.find(name);
+  const auto mark = [&](LogDir::LoadState state) {
+    if (found != directory.found.end()) found->second.store(state);
+  };
+  storage::LogOptions options = options_of(shard, spec, directory, name);
+  mark(LogDir::LoadState::claimed);
+  storage::LoadReport report;
+  auto log = co_await Log::open(std::move(options), &report);
+  if (!log && log.error().code != ErrorCode::inconsistent_topic_id && log.error().io_error_number == 0 &&
+      spec.has_leader && !directory.is_offline()) {
+    log_error("{}: the log cannot be opened and will be replicated again from the leader: {}", name,
+              log.error().message);
+    log.error().code = ErrorCode::inconsistent_topic_id;
+  }
+  if (!log && log.error().code == ErrorCode::inconsistent_topic_id) {
+    // The log is unreadable (see above), or belongs to an earlier topic with this name that was deleted while the
+    // directory was offline.
+    mark(LogDir::LoadState::opened);
+    --directory.partitions;
+    co_await rename_to_stray(directory, name, spec.topic, spec.partition);
+    co_return log;
+  }
+  if (!log) {
+    // This log was not recovered, so the next clean shutdown must not mark the directory as clean.
+    directory.files->health()->require_recovery();
+    co_return log;
+  }
+  mark(LogDir::LoadState::opened);
+  if (report.bytes_truncated > 0 || report.segments_dropped > 0)
+    log_warning("{}: truncated a torn tail of {} bytes and {} segments after it; the log now ends at offset {}", name,
+                report.bytes_truncated, report.segments_dropped, (*log)->log_end_offset());
+  co_return log;
+}
+
+// Chooses between two current logs of the same partition, and deletes the other or renames it to "-stray".
+task<LogPtr> DirectorySet::resolve_duplicate(ReplicaShard& shard, const LogSpec& spec, LogPtr log, LogPtr other) {
+  const LogDir* assigned = find(spec.directory);
+  const storage::LogChoice choice =
+      storage::choose_log(*log, *other, assigned != nullptr && assigned->path() == other->log_dir());
+  if (choice.use_second) std::swap(log, other);
+  std::shared_ptr<Log> discarded = std::move(other);
+  log_warning(
+      "found {}-{} in {} and in {}, because the node stopped during a move: using the one in {}, which ends at offset "
+      "{}; the other ends at offset {}",
+      spec.topic, spec.partition, log->log_dir(), discarded->log_dir(), log->log_dir(), log->log_end_offset(),
+      discarded->log_end_offset());
+  if (!choice.loses_records) {
+    co_await delete_log(shard, std::move(discarded));
+    co_return log;
+  }
+  log_error("{} has records that {} lacks: renaming it instead of deleting it", discarded->directory(),
+            log->directory());
+  const std::string name = discarded->directory().substr(discarded->directory().rfind('/') + 1);
+  LogDir* directory = find(discarded->log_dir());
+  co_await discarded->abandon();
+  --directory->partitions;
+  co_await rename_to_stray(*directory, name, spec.topic, spec.partition);
+  co_return log;
+}
+
+// Returns null if no online directory has a log for this partition.
+task<log_result<LogPtr>> DirectorySet::open_existing(ReplicaShard& shard, const LogSpec& spec,
+                                                     const std::string& name) {
+  LogPtr selected;
+  const auto holders = co_await directories_containing(name);
+  for (LogDir* directory : holders) {
+    auto log = co_await open_in(shard, spec, *directory, name);
+    if (!log && log.error().code == ErrorCode::inconsistent_topic_id) continue;
+    if (!log) {
+      if (selected) co_await selected->abandon();
+      co_return log;
+    }
+    selected =
+        selected ? co_await resolve_duplicate(shard, spec, std::move(selected), std::move(*log)) : std::move(*log);
+  }
+  co_return selected;
+}
+
+// Opens the future log left by an interrupted move. Returns null if there is none.
+task<LogPtr> DirectorySet::open_future(ReplicaShard& shard, const LogSpec& spec, const std::string& name) {
+  if (!loading_.load(std::memory_order_acquire)) co_return nullptr;
+  LogPtr selected;
+  for (const auto& directory : directories_) {
+    const auto found = directory->found_futures.find(name);
+    if (found == directory->found_futures.end() || directory->is_offline()) continue;
+    LogSpec future_spec = spec;
+    future_spec.config = storage::future_log_config(spec.config);
+    auto log = co_await open_in(shard, future_spec, *directory, found->second);
+    if (!log) {
+      if (log.error().code != ErrorCode::inconsistent_topic_id)
+        log_error("cannot resume an interrupted replica move: cannot open future log {}/{}: {}", directory->path(),
+                  found->second, log.error().message);
+      continue;
+    }
+    // Apache Kafka fails to start if it finds two future logs. We cannot tell which is newer, but the move can resume
+    // from either.
+    if (selected) co_await delete_log(shard, std::shared_ptr<Log>(std::move(selected)));
+    selected = std::move(*log);
+  }
+  co_return selected;
+}
+
+task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const LogSpec& spec, const std::string& name) {
+  const auto storage_error = [&](std::string reason) {
+    return fail(storage::Error(ErrorCode::kafka_storage_error, std::move(reason)));
+  };
+  if (!spec.is_new && (!spec.has_leader || any_offline())) {
+    // If a directory is missing, the log may be there. An empty log elsewhere would hide its records.
+    if (!spec.directory.is_reserved_directory() && find(spec.directory) == nullptr)
+      co_return storage_error(
+          fmt::format("it is in the log directory with id {}, which is offline or missing from log.dirs. Restore that "
+                      "directory and restart the node. If it is lost, start the brokers that host the other replicas; "
+                      "if there are none, accept the data loss with moldau cluster elect --unclean",
+                      spec.directory));
+    const LogDir* assigned = find(spec.directory);
+    if (assigned != nullptr ? assigned->is_offline() : any_offline())
+      co_return storage_error(
+          "it may be in a log directory that is offline. Repair that directory and restart the node, or delete the "
+          "topic");
+  }
+  MOLDAU_CO_TRY(LogDir* const target, co_await runtime::call_on(shard.replicas.first_shard().shard,
+                                                                [&] { return place_log(shard.replicas, spec); }));
+  if (target == nullptr) co_return storage_error("all log directories are offline");
+  auto log = co_await open_in(shard, spec, *target, name);
+  if (!log) --target->partitions;
+  co_return log;
+}
+
+void DirectorySet::mark_if_lost(Log& created) const {
+  for (const auto& directory : directories_) {
+    const storage::SealEntry* sealed = directory->files->seal().find(created.topic(), created.partition());
+    if (sealed == nullptr || sealed->topic_id != created.topic_id() || MOLDAU_MUTANT("missing-log-taken-for-new"))
+      continue;
+    if (sealed->log.high_watermark > Offset(0) || sealed->log.corruption.is_corrupt())
+      created.record_corruption({.is_incomplete = true}, fmt::format("the log is missing; its high watermark was {}",
+                                                                     sealed->log.high_watermark));
+  }
+}
+
+task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, LogSpec spec) {
+  const std::string name = storage::partition_directory_name(spec.topic, spec.partition);
+  MOLDAU_CO_TRY(LogPtr log, co_await open_existing(shard, spec, name));
+  LogPtr future = co_await open_future(shard, spec, name);
+  if (log && future && log->log_dir() == future->log_dir()) {
+    co_await delete_log(shard, std::shared_ptr<Log>(std::move(future)));
+  } else if (!log && future) {
+    const LogDir* assigned = find(spec.directory);
+    if (any_offline() && (assigned == nullptr || assigned->path() != future->log_dir())) {
+      co_await future->abandon();  // the original may be in the offline directory
+    } else {
+      log_error(
+          "the log of {} is missing: using future log {} from an unfinished replica move instead. Any records from "
+          "offset {} onward are lost",
+          name, future->directory(), future->log_end_offset());
+      MOLDAU_CO_CHECK(co_await future->rename_directory(name));
+      MOLDAU_CO_CHECK(co_await future->sync_parent_directory());
+      future->update_config(spec.config);
+      log = std::move(future);
+    }
+  }
+  if (!log) {
+    MOLDAU_CO_TRY(log, co_await create_log(shard, spec, name));
+    if (!spec.is_new) mark_if_lost(*log);
+  }
+  if (future) shard.futures[{spec.topic_id, spec.partition}] = std::move(future);
+  co_return log;
+}
+
+task<log_result<LogPtr>> DirectorySet::create_future_log(ReplicaShard& shard, const Log& current, LogDir& target) {
+  LogSpec spec{.topic = current.topic(),
+               .partition = current.partition(),
+               .config = storage::future_log_config(current.config())};
+  spec.topic_id = *current.topic_id();
+  MOLDAU_CO_CHECK(co_await runtime::call_on(shard.replicas.first_shard().shard,
+                                            [&] { return remove_checkpoint_entries(target, spec); }));
+  ++target.partitions;
+  auto future = co_await open_in(
+      shard, spec, target, target.files->deletion_name(spec.topic, spec.partition, PartitionDirectoryKind::future));
+  if (!future) --target.partitions;
+  co_return future;
+}
+
+}  // namespace moldau::replicas

@@ -1,0 +1,241 @@
+#include "replicas/directories/directory_set.h"
+
+#include "base/log.h"
+#include "metadata/image.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+using storage::PartitionDirectoryKind;
+
+static constexpr size_t max_preferences = 100'000;  // preferred directories of partitions that do not exist yet
+
+DirectorySet::~DirectorySet() = default;
+
+LogDir* DirectorySet::find(const std::string& path) const {
+  for (const auto& directory : directories_)
+    if (directory->path() == path) return directory.get();
+  return nullptr;
+}
+
+LogDir* DirectorySet::find(const Uuid& id) const {
+  if (id.is_reserved_directory()) return nullptr;
+  for (const auto& directory : directories_)
+    if (directory->id == id) return directory.get();
+  return nullptr;
+}
+
+bool DirectorySet::any_offline() const {
+  return std::ranges::any_of(directories_, [](const auto& directory) { return directory->is_offline(); });
+}
+
+bool DirectorySet::all_offline() const {
+  return std::ranges::all_of(directories_, [](const auto& directory) { return directory->is_offline(); });
+}
+
+void DirectorySet::on_failure(const std::function<void(LogDir&)>& callback) {
+  for (const auto& directory : directories_)
+    directory->files->health()->on_offline([callback, failed = directory.get()] { callback(*failed); });
+  if (metadata_only_)
+    metadata_only_->files->health()->on_offline([callback, failed = metadata_only_.get()] { callback(*failed); });
+}
+
+std::string DirectorySet::any_partition_found() const {
+  for (const auto& directory : directories_)
+    for (const storage::FoundPartition& found : directory->files->found())
+      if (found.partition.kind == PartitionDirectoryKind::live) return directory->path() + "/" + found.name;
+  return {};
+}
+
+int64_t DirectorySet::previous_broker_epoch() const {
+  std::optional<int64_t> epoch;
+  for (const auto& directory : directories_) {
+    if (directory->is_offline()) continue;
+    const std::optional<int64_t> directory_epoch = directory->files->previous_broker_epoch();
+    if (!directory_epoch || (epoch && epoch != directory_epoch)) return -1;
+    epoch = directory_epoch;
+  }
+  return epoch.value_or(-1);
+}
+
+bool DirectorySet::was_process_crash(int64_t broker_epoch) const {
+  return std::ranges::all_of(directories_, [&](const auto& dir) {
+    return dir->is_offline() || dir->files->crashed_without_reboot(broker_epoch);
+  });
+}
+
+bool DirectorySet::was_sealed() const {
+  return std::ranges::all_of(directories_,
+                             [](const auto& dir) { return dir->is_offline() || dir->files->was_sealed(); });
+}
+
+// --- placement ---
+
+void DirectorySet::set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory) {
+  if (preferred_.size() < max_preferences) preferred_[{topic, partition}] = &directory;
+}
+
+LogDir* DirectorySet::choose_directory(const LogSpec& spec) {
+  const auto preferred = preferred_.extract({spec.topic, spec.partition});
+  LogDir* best = preferred.empty() ? find(spec.directory) : find(preferred.mapped()->path());
+  if (best == nullptr || best->is_offline()) {
+    best = nullptr;
+    const auto comes_before = [](const LogDir& candidate, const LogDir& other) {
+      return std::pair(candidate.is_cordoned.load(), candidate.partitions.load()) <
+             std::pair(other.is_cordoned.load(), other.partitions.load());
+    };
+    for (const auto& directory : directories_)
+      if (!directory->is_offline() && (best == nullptr || comes_before(*directory, *best))) best = directory.get();
+  }
+  if (best != nullptr) ++best->partitions;
+  return best;
+}
+
+// --- deletion ---
+
+task<std::optional<DirectorySet::PendingDeletion>> DirectorySet::rename_for_deletion(storage::Log& log) {
+  LogDir* directory = find(log.log_dir());
+  MOLDAU_ASSERT(directory != nullptr);
+  PendingDeletion deleted{
+      .due_ms = environment_.wall_clock_ms() + log.config().file_delete_delay_ms,
+      .directory = directory,
+      .name = directory->files->deletion_name(log.topic(), log.partition(), PartitionDirectoryKind::deleted)};
+  --directory->partitions;
+  bool is_renamed = false;
+  if (!directory->is_offline()) {  // otherwise leave the files; the next startup treats them as strays
+    const auto renamed = co_await log.rename_directory(deleted.name);
+    if (!renamed)
+      log_error("cannot rename {}-{} for deletion: {}", log.topic(), log.partition(), renamed.error().message);
+    is_renamed = renamed.has_value();
+  }
+  co_await log.abandon();
+  co_return is_renamed ? std::optional(std::move(deleted)) : std::nullopt;
+}
+
+// Syncs each log directory once for all its partitions: a topic may have thousands.
+task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs) {
+  std::vector<PendingDeletion> all;
+  std::map<LogDir*, std::shared_ptr<storage::Log>> changed;
+  for (std::shared_ptr<storage::Log>& log : logs) {
+    std::optional<PendingDeletion> deleted = co_await rename_for_deletion(*log);
+    if (!deleted) continue;
+    changed[deleted->directory] = std::move(log);
+    all.push_back(std::move(*deleted));
+  }
+  for (const auto& [directory, log] : changed) (void)co_await log->sync_parent_directory();
+  co_await runtime::call_on(shard.replicas.first_shard().shard, [this, &all] {
+    std::ranges::move(all, std::back_inserter(deleted_));
+    return runtime::ready();
+  });
+}
+
+task<void> DirectorySet::delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log) {
+  return delete_logs(shard, {std::move(log)});
+}
+
+task<void> DirectorySet::remove_deleted_partitions() {
+  std::vector<PendingDeletion> due;
+  std::erase_if(deleted_, [&](PendingDeletion& deleted) {
+    if (deleted.due_ms > environment_.wall_clock_ms()) return false;
+    due.push_back(std::move(deleted));
+    return true;
+  });
+  for (const PendingDeletion& deleted : due) {
+    if (deleted.directory->is_offline()) continue;
+    const auto removed = co_await deleted.directory->files->remove(deleted.name);
+    if (!removed) log_warning("{}", removed.error().message);
+  }
+}
+
+task<void> DirectorySet::rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
+                                         int32_t partition) {
+  const std::string stray = directory.files->deletion_name(topic, partition, PartitionDirectoryKind::stray);
+  const auto renamed =
+      co_await environment_.files().rename(directory.path() + "/" + name, directory.path() + "/" + stray);
+  if (renamed)
+    log_warning("stray log {}/{} belongs to no topic of this cluster, or cannot be read: renamed to {}",
+                directory.path(), name, stray);
+  else
+    log_error("{}", renamed.error().message());
+}
+
+// As in Kafka, logs unknown to the metadata are renamed to NAME.ID-stray and kept. Pending deletions are completed.
+task<void> DirectorySet::finish_loading() {
+  loading_.store(false, std::memory_order_release);
+  for (const auto& directory : directories_) {
+    if (directory->is_offline()) continue;
+    for (const storage::FoundPartition& found : directory->files->found()) {
+      const auto& [topic, partition, kind] = found.partition;
+      if (kind == PartitionDirectoryKind::deleted)
+        deleted_.push_back({.due_ms = environment_.wall_clock_ms(), .directory = directory.get(), .name = found.name});
+      if (kind == PartitionDirectoryKind::deleted || kind == PartitionDirectoryKind::stray) continue;
+      if (directory->found.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
+      --directory->partitions;
+      co_await rename_to_stray(*directory, found.name, topic, partition);
+      directory->found.at(found.name).store(LogDir::LoadState::opened);  // a recreated topic starts at offset 0
+    }
+  }
+  for (LogDir* directory : online_directories()) {
+    const auto recorded = co_await directory->files->mark_running();
+    if (!recorded)
+      log_warning("{}: startup after a crash will need full log recovery: {}", directory->path(),
+                  recorded.error().message);
+  }
+  co_await remove_deleted_partitions();
+}
+
+task<void> DirectorySet::remove_stale_run_files() {
+  for (LogDir* directory : online_directories()) {
+    const auto done = co_await directory->files->remove_stale_run_file();
+    if (!done) log_warning("{}", done.error().message);
+  }
+}
+
+task<storage::log_result<>> DirectorySet::begin_run(int64_t previous_epoch, int64_t current_epoch,
+                                                    bool trust_manifests) {
+  for (const auto& directory : directories_) {
+    if (directory->is_offline()) continue;
+    const auto begun = co_await directory->files->begin_run(previous_epoch, current_epoch, trust_manifests);
+    directory->written_seal = directory->files->seal();
+    if (begun) continue;
+    directory->files->health()->set_offline(begun.error().message);
+    if (directory.get() == metadata_directory_ || all_offline()) co_return begun;
+  }
+  if (metadata_only_) co_await metadata_only_->files->prepare_run_file();
+  co_return storage::log_result<>{};
+}
+
+// --- periodic work and shutdown ---
+
+task<void> DirectorySet::update_free_space() {
+  std::vector<LogDir*> all;
+  for (const auto& directory : directories_) all.push_back(directory.get());
+  if (metadata_only_) all.push_back(metadata_only_.get());
+  for (LogDir* directory : all) {
+    // After a write error the kernel may have dropped other dirty pages, so the next startup must rewrite them.
+    const storage::DirectoryHealthPtr& health = directory->files->health();
+    if (health->is_offline())
+      co_await storage::record_failed_flush(environment_.files(), health, "the directory went offline");
+    else
+      co_await directory->files->update_free_space();
+  }
+}
+
+static void log_marker_failure(const storage::log_result<>& written) {
+  if (!written) log_error("{}: the next startup will run log recovery", written.error().message);
+}
+
+task<void> DirectorySet::renew_clean_shutdown(int64_t broker_epoch) {
+  for (LogDir* directory : online_directories())
+    log_marker_failure(co_await directory->files->renew_clean_shutdown(broker_epoch));
+}
+
+task<void> DirectorySet::mark_clean_shutdown(int64_t broker_epoch) {
+  for (const auto& directory : directories_)
+    if (!directory->is_offline()) log_marker_failure(co_await directory->files->mark_clean_shutdown(broker_epoch));
+  if (!metadata_only_ || metadata_only_->files->is_offline()) co_return;
+  const auto removed = co_await storage::remove_run_file(environment_.files(), metadata_only_->path());
+  if (!removed) log_warning("{}", removed.error().message());
+}
+
+}  // namespace moldau::replicas

@@ -1,0 +1,223 @@
+// DirectorySet: the node's log.dirs, plus metadata.log.dir if it is separate. It manages partition placement, directory
+// locks and checkpoint files.
+//
+// The node opens it before anything else. Methods that take a ReplicaShard run on the partition's shard, the rest on
+// shard 0. A failed directory goes offline (storage::DirectoryHealth) while the others keep serving. See
+// directory_failures.h for failure handling, replica_mover.h for replica moves, and docs/internals/directories.md for
+// the design.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "controller/local_node.h"
+#include "quorum/raft/format.h"
+#include "replicas/replicas.h"
+#include "storage/directory/log_directory.h"
+#include "storage/log/log.h"
+
+namespace moldau::replicas {
+
+// One entry of log.dirs.
+struct LogDir {
+  std::unique_ptr<storage::LogDirectory> files;
+  Uuid id;                             // nil if the directory could not be opened
+  std::atomic<int64_t> partitions{0};  // includes future logs; new partitions go to the lowest count
+  std::atomic<bool> is_cordoned{
+      false};  // gets no new partitions if another directory is available (cordoned_directories.h)
+  // The partition directories found at startup, by name: whether a topic in the metadata has claimed each, and whether
+  // its log was opened.
+  enum class LoadState : uint8_t { unclaimed, claimed, opened };
+  std::unordered_map<std::string, std::atomic<LoadState>> found;
+  std::unordered_map<std::string, std::string> found_futures;  // partition directory name -> future log's name
+
+  // The current on-disk contents of the checkpoints and the seal.
+  std::vector<storage::PartitionOffset> written_recovery_points;
+  std::vector<storage::PartitionOffset> written_log_starts;
+  std::vector<storage::PartitionOffset> written_high_watermarks;
+  std::vector<storage::PartitionOffset> written_cleaner_offsets;
+  storage::DirectorySeal written_seal;
+
+  [[nodiscard]] const std::string& path() const { return files->path(); }
+  [[nodiscard]] bool is_offline() const { return files->is_offline(); }
+};
+
+// Describes the log of a replica assigned to this node.
+struct LogSpec {
+  std::string topic;
+  Uuid topic_id;
+  int32_t partition = 0;
+  Uuid directory;           // as assigned in the metadata; may be a reserved id
+  bool is_new = false;      // the topic was just created, so no log can exist yet
+  bool has_leader = false;  // another broker is the leader, so a lost log can be replicated again
+  LeaderEpoch leader_epoch{INT32_MAX};
+  storage::LogConfig config;
+};
+
+// How new directories are formatted. By default, the node forms a single-node cluster.
+struct StorageFormat {
+  std::optional<std::string> cluster_id;  // if null, taken from the formatted directories, or newly created
+  std::string new_cluster_id;             // random if empty
+  metadata::MetadataRecords bootstrap = controller::bootstrap_records();  // initial metadata log records
+  std::optional<std::vector<raft::Voter>> voters;  // initial voters (KIP-853); if null, only this node
+  int16_t kraft_version = 1;                       // 0 means a static quorum (controller.quorum.voters)
+};
+
+class DirectorySet {
+ public:
+  // Locks every directory, creating it if it is missing, and checks that it belongs to this node. Writes nothing else.
+  // A directory that cannot be read or written is marked offline, unless it is the metadata directory or the last
+  // usable one. On failure, rolls back all changes and returns an actionable error message.
+  [[nodiscard]] static runtime::task<result<std::unique_ptr<DirectorySet>, std::string>> open(
+      runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format = {});
+  ~DirectorySet();
+
+  // Whether format() will format the metadata directory. If not, it holds existing cluster metadata, which may still
+  // fail startup validation.
+  [[nodiscard]] bool is_metadata_new() const { return is_metadata_new_; }
+  // The directories that format() will format; empty afterwards.
+  [[nodiscard]] const std::vector<std::string>& new_directories() const { return new_directories_; }
+  // Formats the new directories. Call it after all startup validation. Rolls back on error.
+  [[nodiscard]] runtime::task<result<void, std::string>> format();
+  // Removes the files and directories that this startup created. Call it if startup fails before anything other than
+  // format() has written to disk.
+  [[nodiscard]] runtime::task<void> roll_back();
+
+  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+  // The previous run's broker epoch if every online directory was shut down cleanly, otherwise -1 (KIP-966).
+  [[nodiscard]] int64_t previous_broker_epoch() const;
+  // Whether the previous run, which had this epoch, ended in a process crash without a reboot, so that no directory
+  // lost any writes.
+  [[nodiscard]] bool was_process_crash(int64_t broker_epoch) const;
+  // Whether the previous run shut down cleanly and sealed every log end offset. Valid after begin_run().
+  [[nodiscard]] bool was_sealed() const;
+
+  [[nodiscard]] LogDir& metadata_directory() const { return *metadata_directory_; }
+  [[nodiscard]] const std::vector<std::unique_ptr<LogDir>>& directories() const { return directories_; }
+  // Both return null if there is no such directory.
+  [[nodiscard]] LogDir* find(const std::string& path) const;
+  [[nodiscard]] LogDir* find(const Uuid& id) const;
+  [[nodiscard]] bool any_offline() const;
+  [[nodiscard]] bool all_offline() const;
+  // Registers a callback for future directory failures. It may run on any shard.
+  void on_failure(const std::function<void(LogDir&)>& callback);
+
+  // The path of any partition found at startup, or empty if there is none.
+  [[nodiscard]] std::string any_partition_found() const;
+
+  // Opens a partition's existing log, or creates one (directory_logs.cc). A future log left by an interrupted move is
+  // added to ReplicaShard::futures.
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log(ReplicaShard& shard,
+                                                                                           LogSpec spec);
+  // Creates an empty future log for the partition in `target`.
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> create_future_log(
+      ReplicaShard& shard, const storage::Log& current, LogDir& target);
+  // Renames the partition directories now, and deletes them after file.delete.delay.ms.
+  [[nodiscard]] runtime::task<void> delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs);
+  [[nodiscard]] runtime::task<void> delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log);
+  // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). On shard 0.
+  void set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory);
+
+  // Call as soon as startup validation has passed, before any flush (LogDirectory::remove_stale_run_file).
+  [[nodiscard]] runtime::task<void> remove_stale_run_files();
+  // Call before any partition is opened. `previous_epoch` is the broker epoch found in the metadata (-1 if none), and
+  // `current_epoch` is this run's. With `trust_manifests`, manifests are valid even if the seal is not (incarnation.h).
+  [[nodiscard]] runtime::task<storage::log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch,
+                                                               bool trust_manifests);
+
+  // Call once every partition in the metadata has been opened. As in Kafka, unclaimed logs are renamed as strays.
+  [[nodiscard]] runtime::task<void> finish_loading();
+
+  // Updates how much clients may still write. Without it they could fill the disk completely.
+  [[nodiscard]] runtime::task<void> update_free_space();
+  // Hold this lock while collecting offsets for a checkpoint and writing it.
+  [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_checkpoints() { return checkpoint_mutex_.lock(); }
+  // directory_checkpoints.cc
+  [[nodiscard]] runtime::task<void> checkpoint_high_watermarks(Replicas& replicas);
+  [[nodiscard]] runtime::task<void> checkpoint_recovery_points(Replicas& replicas);
+  // Writes the seals, which the two methods above also do. `is_final` means that the logs will no longer change.
+  [[nodiscard]] runtime::task<void> seal(Replicas& replicas, bool is_final = false);
+  [[nodiscard]] runtime::task<void> remove_deleted_partitions();
+  // Call after all logs are closed and the final checkpoints are written, so that the next startup can skip recovery.
+  [[nodiscard]] runtime::task<void> mark_clean_shutdown(int64_t broker_epoch);
+  // Restores the clean shutdown markers after a startup that registered the broker but opened no log.
+  [[nodiscard]] runtime::task<void> renew_clean_shutdown(int64_t broker_epoch);
+
+ private:
+  DirectorySet(runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format)
+      : environment_(environment), config_(config), format_(std::move(format)) {}
+
+  // directory_opening.cc
+  [[nodiscard]] runtime::task<result<void, std::string>> open_all();
+  [[nodiscard]] runtime::task<result<void, std::string>> open_metadata_directory();
+  [[nodiscard]] runtime::task<result<void, std::string>> preflight_check();
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<LogDir>>> open_one(const std::string& path,
+                                                                                     bool may_be_offline);
+  [[nodiscard]] std::vector<LogDir*> online_directories() const;
+  [[nodiscard]] runtime::task<result<void, std::string>> identify_directories();
+  [[nodiscard]] runtime::task<void> track_created_path(std::string path);
+
+  // directory_logs.cc
+  [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(const std::string& name);
+  [[nodiscard]] storage::LogOptions options_of(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
+                                               const std::string& name) const;
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_in(ReplicaShard& shard,
+                                                                                          const LogSpec& spec,
+                                                                                          LogDir& directory,
+                                                                                          std::string name);
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_existing(
+      ReplicaShard& shard, const LogSpec& spec, const std::string& name);
+  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> resolve_duplicate(ReplicaShard& shard, const LogSpec& spec,
+                                                                               std::unique_ptr<storage::Log> log,
+                                                                               std::unique_ptr<storage::Log> other);
+  [[nodiscard]] runtime::task<std::unique_ptr<storage::Log>> open_future(ReplicaShard& shard, const LogSpec& spec,
+                                                                         const std::string& name);
+  [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> create_log(ReplicaShard& shard,
+                                                                                             const LogSpec& spec,
+                                                                                             const std::string& name);
+  // Marks a log created at startup as incomplete if a seal shows that this replica previously had records.
+  void mark_if_lost(storage::Log& created) const;
+  [[nodiscard]] runtime::task<void> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
+                                                    int32_t partition);
+
+  // On shard 0. Chooses the directory for a new log, and removes the checkpoint entries of any earlier log with the
+  // same name; otherwise the new log would inherit the old log start offset after a crash. Returns null if every
+  // directory is offline.
+  [[nodiscard]] runtime::task<storage::log_result<LogDir*>> place_log(Replicas& replicas, const LogSpec& spec);
+  // Removes the partitions that this node no longer hosts from the checkpoints.
+  [[nodiscard]] runtime::task<void> prune_checkpoints(Replicas& replicas);
+  [[nodiscard]] runtime::task<storage::log_result<>> remove_checkpoint_entries(LogDir& directory, const LogSpec& spec);
+  [[nodiscard]] LogDir* choose_directory(const LogSpec& spec);
+
+  struct PendingDeletion {
+    int64_t due_ms = 0;
+    LogDir* directory = nullptr;
+    std::string name;
+  };
+  // Returns null if the log's directory could not be renamed.
+  [[nodiscard]] runtime::task<std::optional<PendingDeletion>> rename_for_deletion(storage::Log& log);
+
+  runtime::Environment& environment_;
+  const metadata::NodeConfig& config_;
+  StorageFormat format_;
+  std::string cluster_id_;
+  std::vector<std::unique_ptr<LogDir>> directories_;
+  std::unique_ptr<LogDir> metadata_only_;  // metadata.log.dir, if it is not in log.dirs
+  LogDir* metadata_directory_ = nullptr;
+  bool is_metadata_new_ = false;
+  std::vector<std::string> new_directories_;
+  std::vector<raft::FileToWrite> to_write_;  // written by format()
+  std::vector<std::string> created_paths_;   // files and directories created by this startup, parents first
+  std::atomic<bool> loading_{true};
+  // On shard 0.
+  std::vector<PendingDeletion> deleted_;
+  std::map<std::pair<std::string, int32_t>, const LogDir*> preferred_;
+  runtime::Mutex checkpoint_mutex_;
+};
+
+}  // namespace moldau::replicas

@@ -1,0 +1,408 @@
+#include "replicas/fetcher/followed_partitions.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "protocol/topic_name.h"
+#include "replicas/peer_replica.h"
+
+namespace moldau::replicas {
+
+using protocol::ErrorCode;
+using protocol::FetchResponse;
+using replication::Step;
+using runtime::Shard;
+using runtime::task;
+using storage::log_result;
+
+namespace {
+
+constexpr int64_t throttle_backoff_ms = 100;
+
+replication::LogView view_of(const storage::Log& log) {
+  return {.start = log.log_start_offset(),
+          .end = log.log_end_offset(),
+          .high_watermark = log.high_watermark(),
+          .epochs = log.leader_epochs()};
+}
+
+}  // namespace
+
+FollowedPartitions::FollowedPartitions(ReplicaShard& shard, int32_t leader, bool is_durable,
+                                       std::function<void(FollowedPartitions&)> request_exchange)
+    : shard_(shard),
+      leader_(leader),
+      is_durable_(is_durable),
+      request_exchange_(std::move(request_exchange)),
+      bytes_in_(shard.metrics.shared_counter("moldau_replica_received_bytes_total",
+                                             "Bytes replicated from partition leaders.", {})) {}
+
+// --- adding and removing partitions ---
+
+void FollowedPartitions::add(Partition& partition) {
+  const PartitionKey key{partition.topic_id(), partition.index()};
+  const LeaderEpoch epoch(partition.leader_epoch());
+  remove(key);
+  followers_.emplace(key, Follower{.partition = partition.shared_from_this(),
+                                   .replica = replication::FollowerReplica(
+                                       {.max_backoff_ms = shard_.replicas.config.replication.fetch_backoff_ms}, epoch),
+                                   .watch = std::make_shared<Watch>(*this, key)});
+  added_.emplace_back(key, epoch);
+  request_exchange();
+}
+
+void FollowedPartitions::remove(const PartitionKey& key) {
+  const auto found = followers_.find(key);
+  if (found == followers_.end()) return;
+  Follower& follower = found->second;
+  leave_session(follower);
+  follower.watch->cancel();
+  if (follower.back_off != runtime::no_timer) shard_.shard.cancel(follower.back_off);
+  followers_.erase(found);
+  has_removed_ = true;
+  request_exchange();
+}
+
+FollowedPartitions::Follower* FollowedPartitions::find(const PartitionKey& key, LeaderEpoch epoch) {
+  const auto found = followers_.find(key);
+  return found == followers_.end() || found->second.replica.leader_epoch() != epoch ? nullptr : &found->second;
+}
+
+task<void> FollowedPartitions::drain() { const runtime::Mutex::Guard lock = co_await log_mutex_.lock(); }
+
+void FollowedPartitions::stop() {
+  request_exchange_ = nullptr;
+  while (!followers_.empty()) remove(PartitionKey(followers_.begin()->first));
+}
+
+// --- changes ---
+
+void FollowedPartitions::Watch::fire() {
+  is_armed = false;
+  if (!MOLDAU_MUTANT("follower-ignores-own-log")) owner.mark_changed(owner.followers_.at(key));
+}
+
+void FollowedPartitions::mark_changed(Follower& follower) {
+  if (!std::exchange(follower.is_changed, true)) changed_.push_back(follower.watch->key);
+  request_exchange();
+}
+
+void FollowedPartitions::request_exchange() {
+  if (!std::exchange(expects_exchange_, true) && request_exchange_) request_exchange_(*this);
+}
+
+void FollowedPartitions::back_off_until(Follower& follower, int64_t until_ms) {
+  if (follower.back_off != runtime::no_timer) shard_.shard.cancel(follower.back_off);
+  follower.back_off = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
+    follower.back_off = runtime::no_timer;
+    if (!MOLDAU_MUTANT("paused-follower-forgotten")) mark_changed(follower);
+  });
+}
+
+void FollowedPartitions::back_off(const PartitionKey& key, LeaderEpoch epoch, ErrorCode reason) {
+  if (Follower* follower = find(key, epoch))
+    back_off_until(*follower, follower->replica.back_off(reason, Shard::current().now_ms()).until_ms);
+}
+
+// --- the exchange ---
+
+task<void> FollowedPartitions::exchange(FetchExchange& exchange) {
+  expects_exchange_ = true;
+  exchange_ = &exchange;
+  size_t processed = 0;
+  for (const auto& [key, response] : exchange.responses) {
+    co_await process_partition_data(key, *response);
+    if (++processed % 64 == 0 && shard_.shard.is_turn_long()) co_await runtime::yield();
+  }
+  if (is_durable_ && !MOLDAU_MUTANT("follower-confirms-unflushed")) co_await make_durable(exchange);
+  while (!added_.empty()) co_await activate_added();
+  collect_changes(exchange);
+  exchange_ = nullptr;
+  expects_exchange_ = false;
+}
+
+// The next fetch offset acknowledges every earlier record to the leader, so with moldau.durable.acks the records must
+// be flushed first.
+task<void> FollowedPartitions::make_durable(const FetchExchange& exchange) {
+  runtime::Scope commits;  // one group commit covers all partitions
+  for (const auto& [key, response] : exchange.responses) {
+    Partition* partition = shard_.find(key.topic_id, key.partition);
+    if (partition != nullptr && response->records.size() > 0) commits.spawn(partition->make_durable());
+  }
+  co_await commits.join();
+}
+
+// A write from the previous leader epoch may still be in progress. Wait for it before choosing the fetch offset.
+task<void> FollowedPartitions::activate_added() {
+  for (const auto& [key, epoch] : std::exchange(added_, {})) {
+    const runtime::Mutex::Guard lock = co_await log_mutex_.lock();
+    const Follower* follower = find(key, epoch);
+    if (follower == nullptr) continue;
+    const std::shared_ptr<storage::Log> log = follower->partition->shared_log();
+    const runtime::Mutex::Guard write_lock = co_await log->block_writes();
+    if (Follower* current = find(key, epoch)) mark_changed(*current);
+  }
+}
+
+void FollowedPartitions::leave_session(Follower& follower) {
+  if (!std::exchange(follower.session_position, std::nullopt)) return;
+  --in_session_count_;
+  forgotten_.push_back(follower.watch->key);
+}
+
+void FollowedPartitions::collect_changes(FetchExchange& exchange) {
+  if (exchange.is_full) {
+    for (auto& [key, follower] : followers_) {
+      leave_session(follower);
+      mark_changed(follower);
+      if (!exchange.failure.empty()) follower.partition->record_stall(exchange.failure, Shard::current().now_ms());
+    }
+    forgotten_.clear();
+  }
+  const size_t count = changed_.size();  // collect_change() may append entries for the next exchange
+  for (size_t i = 0; i < count; ++i)
+    if (const auto found = followers_.find(changed_[i]); found != followers_.end())
+      collect_change(found->second, exchange);
+  changed_.erase(changed_.begin(), changed_.begin() + static_cast<ptrdiff_t>(count));
+  for (const PartitionKey& key : std::exchange(forgotten_, {}))
+    if (const auto found = followers_.find(key); found == followers_.end() || !found->second.session_position)
+      exchange.forgotten.push_back(key);
+  exchange.followed_count = followers_.size();
+  exchange.in_session_count = in_session_count_;
+  exchange.has_removed = std::exchange(has_removed_, false);
+  exchange.has_more = !changed_.empty();
+}
+
+// A partition that is backing off leaves the fetch session; otherwise the leader would keep resending the same records.
+void FollowedPartitions::collect_change(Follower& follower, FetchExchange& exchange) {
+  follower.is_changed = false;
+  if (!std::exchange(follower.watch->is_armed, true)) follower.partition->add_watch(follower.watch, true);
+  const bool is_throttled = follower.partition->is_throttled_as_follower() && !follower.is_caught_up;
+  const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
+                         follower.partition->log().corruption().needs_truncation();  // done by the ShardRepairer
+  if (must_wait && follower.back_off == runtime::no_timer)
+    back_off_until(follower, Shard::current().now_ms() + throttle_backoff_ms);
+  if (follower.awaits_metadata || follower.back_off != runtime::no_timer) return leave_session(follower);
+  if (is_throttled) mark_changed(follower);  // check again: other partitions may use up the quota
+  const replication::FetchPosition position = follower.replica.next_fetch(view_of(follower.partition->log()));
+  if (follower.session_position == position) return;
+  if (!std::exchange(follower.session_position, position)) ++in_session_count_;
+  exchange.positions.emplace_back(follower.watch->key, position);
+}
+
+// --- responses ---
+
+task<void> FollowedPartitions::process_partition_data(PartitionKey key, const FetchResponse::PartitionData& response) {
+  const runtime::Mutex::Guard lock = co_await log_mutex_.lock();
+  auto found = followers_.find(key);
+  if (found == followers_.end()) co_return;
+  const std::shared_ptr<Partition> partition = found->second.partition;
+  const runtime::Mutex::Guard append_lock = co_await partition->lock_appends();  // keeps a move from swapping the log
+  found = followers_.find(key);
+  if (found == followers_.end() || found->second.partition != partition || !found->second.session_position) co_return;
+  Follower& follower = found->second;
+  mark_changed(follower);
+  const ByteView records = response.records.bytes;
+  if (follower.partition->log().corruption().needs_truncation()) co_return;
+  replication::FetchResult fetched{.position = *follower.session_position,
+                                   .error = response.error_code,
+                                   .high_watermark = Offset(response.high_watermark),
+                                   .log_start = Offset(response.log_start_offset)};
+  if (response.diverging_epoch.epoch >= 0)
+    fetched.diverging_epoch =
+        EpochEnd{LeaderEpoch(response.diverging_epoch.epoch), Offset(response.diverging_epoch.end_offset)};
+  if (records.size() >= sizeof(int64_t)) fetched.first_batch = Offset(load_be<int64_t>(records.data()));
+  const LeaderEpoch epoch = follower.replica.leader_epoch();
+  const Step step = follower.replica.on_response(fetched, view_of(partition->log()), Shard::current().now_ms());
+  if (partition->is_throttled_as_follower())
+    shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
+  if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(follower, records)) {
+    co_return partition->log().record_corruption(
+        {.from = Offset(0)},
+        "the leader has compacted records that this replica lacks, and may have removed tombstones or transaction "
+        "markers among them (delete.retention.ms)");
+  }
+  co_await do_step(key, partition, epoch, step, records);
+  if (Follower* current = find(key, epoch))
+    current->is_caught_up =
+        response.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;
+  if (std::holds_alternative<replication::Append>(step)) co_await on_caught_up(key, partition, epoch);
+}
+
+// Any tombstone or transaction marker missing from this log was written after the replica was last caught up, and the
+// leader retains it for delete.retention.ms. After that it may be gone, and this replica would keep a deleted record or
+// an open transaction forever.
+bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView records) const {
+  storage::Log& log = follower.partition->log();
+  if (!log.config().is_compacted || MOLDAU_MUTANT("missed-tombstones-ignored")) return false;
+  if (log.log_start_offset() == log.log_end_offset()) {
+    log.mark_caught_up();
+    follower.started_empty = true;
+  }
+  // A replica that started empty is exempt: it must be able to catch up even if that exceeds delete.retention.ms.
+  return !log.was_recently_caught_up() && !follower.started_empty && has_gaps(records, log.log_end_offset());
+}
+
+task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch) {
+  Follower* follower = find(key, epoch);
+  if (follower == nullptr || !follower->is_caught_up) co_return;
+  follower->started_empty = false;
+  partition->log().mark_caught_up();
+  if (!partition->log().corruption().is_incomplete) co_return;
+  // A new leader's high watermark may be stale. Its log contains all committed records, so use its log end offset.
+  if (!follower->complete_at) {
+    const std::optional<Offset> end = co_await leader_offset(*partition, storage::latest_timestamp);
+    if (follower = find(key, epoch); follower == nullptr) co_return;
+    follower->complete_at = end;
+    if (!end) co_return back_off(key, epoch, ErrorCode::offset_not_available);
+  }
+  if (partition->log().log_end_offset() < *follower->complete_at) co_return;
+  follower->complete_at.reset();
+  partition->log().mark_complete();
+  log_info("{}-{}: caught up with node {} after log corruption", partition->topic(), partition->index(), leader_);
+}
+
+task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
+                                       Step step, ByteView records) {
+  log_result<> done;
+  if (const auto* append_step = std::get_if<replication::Append>(&step)) {
+    done = co_await append(*partition, epoch, *append_step, records);
+  } else if (const auto* truncate_step = std::get_if<replication::Truncate>(&step)) {
+    done = co_await truncate(*partition, epoch, *truncate_step);
+  } else if (const auto* full = std::get_if<replication::TruncateFully>(&step)) {
+    log_warning("{}-{}: the log on the leader, node {}, starts at offset {}; truncating fully and fetching from there",
+                partition->topic(), partition->index(), leader_, full->start_offset);
+    const runtime::Mutex::Guard truncation_lock = co_await partition->begin_truncation();
+    done = co_await partition->shared_log()->truncate_fully_and_start_at(full->start_offset, epoch);
+  } else if (std::holds_alternative<replication::ListLeaderOffsets>(step)) {
+    co_await fetch_leader_offsets(key, partition, epoch);
+  } else if (const auto* backoff_step = std::get_if<replication::BackOff>(&step)) {
+    if (Follower* follower = find(key, epoch)) back_off_until(*follower, backoff_step->until_ms);
+    partition->record_stall(
+        fmt::format("the leader returned \"{}\" for offset {}", protocol::error_message(backoff_step->reason),
+                    partition->log().log_end_offset()),
+        Shard::current().now_ms());
+    if (backoff_step->reason == ErrorCode::offset_moved_to_tiered_storage)
+      log_error("cannot replicate {}-{}: its leader has moved records to tiered storage, which is not supported",
+                partition->topic(), partition->index());
+  } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
+    if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
+  }
+  // The log rejects writes from a stale leader epoch. In that case this Follower has been replaced or removed.
+  if (done && std::holds_alternative<replication::Append>(step)) partition->clear_stall();
+  if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
+  partition->record_stall(done.error().message, Shard::current().now_ms());
+  Follower* follower = find(key, epoch);
+  const bool is_disk_full =
+      !partition->log().health()->has_free_space();  // a full directory is reported once, not per partition
+  if (follower != nullptr && !is_disk_full &&
+      std::exchange(follower->last_error, done.error().message) != done.error().message)
+    log_error("cannot replicate {}-{} from node {}; retrying: {}", partition->topic(), partition->index(), leader_,
+              done.error().message);
+  back_off(key, epoch, done.error().code);
+}
+
+task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch epoch, const replication::Append& step,
+                                              ByteView records) {
+  const std::shared_ptr<storage::Log> log = partition.shared_log();
+  MOLDAU_ASSERT_MSG(!log->corruption().needs_truncation(), "a corrupt log must not acknowledge records to its leader");
+  if (step.truncate_fully_at) {
+    const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
+    MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.truncate_fully_at, epoch));
+  }
+  if (!records.empty()) {
+    // The last free disk space is reserved for the metadata log and for group and transaction state.
+    if (!protocol::is_internal_topic(partition.topic()) &&
+        !log->health()->try_reserve_space(static_cast<int64_t>(records.size())))
+      co_return fail(log->health()->full_error());
+    MOLDAU_CO_TRY(const storage::AppendInfo info, co_await log->append_as_follower(records, epoch));
+    bytes_in_->add(info.size_bytes);
+  }
+  partition.update_follower_high_watermark(step.high_watermark(view_of(*log)));
+  const Offset start = std::min(step.leader_log_start, log->high_watermark());
+  if (start > log->log_start_offset()) MOLDAU_CO_CHECK(co_await log->delete_records_before(start));
+  co_return log_result<>{};
+}
+
+// Whether the record was committed and no unclean leader election has discarded it since. Without eligible leader
+// replicas (KIP-966) this is unknown, because a broker that has lost records may be elected silently.
+bool FollowedPartitions::is_known_committed(const Partition& partition, Offset offset) const {
+  const storage::Log& log = *partition.shared_log();
+  const metadata::Topic* topic = shard_.image->find_topic(partition.topic_id());
+  const metadata::Partition* registration = topic == nullptr ? nullptr : topic->find(partition.index());
+  if (registration == nullptr || offset >= log.high_watermark() || log.high_watermark() == log.log_start_offset() ||
+      shard_.image->feature_level(metadata::eligible_leader_replicas_feature) < 1)
+    return false;
+  const LeaderEpoch record_epoch = log.leader_epochs().epoch_of(log.high_watermark() - 1).value_or(no_leader_epoch);
+  return registration->is_eligible(shard_.replicas.config.node_id.value()) ||
+         record_epoch.value() >= registration->clean_since.leader_epoch;
+}
+
+task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoch epoch,
+                                                const replication::Truncate& step) {
+  const std::shared_ptr<storage::Log> log = partition.shared_log();
+  const int64_t lost = log->log_end_offset() - step.to;
+  if (is_known_committed(partition, step.to) && !MOLDAU_MUTANT("committed-records-truncated")) {
+    const bool may_lead = shard_.image->find_topic(partition.topic_id())
+                              ->find(partition.index())
+                              ->is_eligible(shard_.replicas.config.node_id.value());
+    const std::string advice =
+        may_lead ? fmt::format("Stop node {}, so that a replica with these records is elected", leader_)
+                 : "This replica cannot be elected: save its records with moldau log dump, and produce them again";
+    co_return fail(
+        storage::Error(ErrorCode::invalid_record,
+                       fmt::format("the leader lacks committed offsets {} to {}, although there was no unclean leader "
+                                   "election; refusing to truncate. {}. To discard them, stop this node and remove {}",
+                                   step.to, log->high_watermark() - 1, advice, log->directory())));
+  }
+  MOLDAU_ASSERT_MSG((step.to < log->high_watermark()) == (step.committed_lost > 0),
+                    "every truncation of committed records must be reported");
+  if (step.committed_lost > 0)
+    log_error(
+        "{}-{}: offsets {} to {} are lost, including {} committed records: node {} became leader without them in an "
+        "unclean leader election",
+        partition.topic(), partition.index(), step.to, log->log_end_offset() - 1, step.committed_lost, leader_);
+  else if (lost > 0)
+    log_warning(
+        "{}-{}: truncating offsets {} to {}, which the new leader, node {}, does not have. Unless the leader election "
+        "was unclean, they were never acknowledged to a producer with acks=all",
+        partition.topic(), partition.index(), step.to, log->log_end_offset() - 1, leader_);
+  if (lost > 0)
+    shard_.metrics
+        .shared_counter("moldau_truncated_records_total", "Records truncated because a new leader did not have them.",
+                        {{"topic", partition.topic()}})
+        ->add(static_cast<uint64_t>(lost));
+  const runtime::Mutex::Guard truncation_lock = co_await partition.begin_truncation();
+  const auto truncated = co_await log->truncate_to(step.to, epoch);
+  if (!truncated) co_return fail(truncated.error());
+  co_return log_result<>{};
+}
+
+// --- OFFSET_OUT_OF_RANGE handling ---
+
+task<std::optional<Offset>> FollowedPartitions::leader_offset(const Partition& partition, int64_t timestamp) {
+  protocol::ListOffsetsRequest request;
+  request.replica_id = shard_.replicas.config.node_id.value();
+  auto& topic = request.topics.emplace_back();
+  topic.name = partition.topic();
+  auto& partition_request = topic.partitions.emplace_back();
+  partition_request.partition_index = partition.index();
+  partition_request.current_leader_epoch = partition.leader_epoch();
+  partition_request.timestamp = timestamp;
+  return exchange_->list_offset(std::move(request));
+}
+
+task<void> FollowedPartitions::fetch_leader_offsets(PartitionKey key, std::shared_ptr<Partition> partition,
+                                                    LeaderEpoch epoch) {
+  const auto start = co_await leader_offset(*partition, storage::earliest_timestamp);
+  const auto end = start ? co_await leader_offset(*partition, storage::latest_timestamp) : std::nullopt;
+  Follower* follower = find(key, epoch);
+  if (follower == nullptr) co_return;
+  if (!end) co_return back_off(key, epoch, ErrorCode::offset_out_of_range);
+  const Step step =
+      follower->replica.on_leader_offsets(*start, *end, view_of(partition->log()), Shard::current().now_ms());
+  co_await do_step(key, std::move(partition), epoch, step, {});
+}
+
+}  // namespace moldau::replicas

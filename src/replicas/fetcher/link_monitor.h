@@ -1,0 +1,41 @@
+// LinkMonitor: detects brokers that this broker's replica fetchers cannot reach, and reports them in broker heartbeats.
+// The controller then fences one end of each broken link (controller/isolated_brokers.cc).
+//
+// Owned by the node, on shard 0. It polls the other shards in the background, because a heartbeat must not wait for
+// them.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "replicas/fetcher/replica_fetchers.h"
+#include "replicas/lifecycle.h"
+#include "replicas/replicas.h"
+#include "runtime/periodic_work.h"
+
+namespace moldau::replicas {
+
+class LinkMonitor {
+ public:
+  LinkMonitor(Replicas& replicas, ReplicaFetchers& fetchers, Lifecycle& lifecycle)
+      : replicas_(replicas), fetchers_(fetchers), lifecycle_(lifecycle) {}
+
+  void start();
+  [[nodiscard]] runtime::task<void> stop() { return work_.stop(); }
+
+  // A message for the operator, or empty if all links are healthy. Thread-safe.
+  [[nodiscard]] std::string problem() const { return *problem_.load(); }
+
+ private:
+  runtime::task<void> check();
+  void set_problem(std::string message);
+
+  Replicas& replicas_;
+  ReplicaFetchers& fetchers_;
+  Lifecycle& lifecycle_;
+  std::atomic<std::shared_ptr<const std::string>> problem_{std::make_shared<std::string>()};
+  runtime::PeriodicWork work_;
+};
+
+}  // namespace moldau::replicas

@@ -1,0 +1,273 @@
+#include "replicas/fetcher/replica_fetcher.h"
+
+#include <algorithm>
+#include <random>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "protocol/messages/list_offsets_response.h"
+
+namespace moldau::replicas {
+
+using protocol::ErrorCode;
+using protocol::FetchRequest;
+using protocol::FetchResponse;
+using runtime::Shard;
+using runtime::task;
+
+namespace {
+
+// Kept short, because a leader that was down when the attempt started may be back, with producers waiting for its
+// followers.
+constexpr int64_t leader_connect_timeout_ms = 2000;
+
+// Another shard may start following the leader before this shard has its first metadata image.
+const metadata::Broker* find_leader(const ReplicaShard& shard, int32_t leader) {
+  return shard.image == nullptr ? nullptr : shard.image->find_broker(leader);
+}
+
+bool is_session_error(ErrorCode error) {
+  return error == ErrorCode::fetch_session_id_not_found || error == ErrorCode::invalid_fetch_session_epoch ||
+         error == ErrorCode::fetch_session_topic_id_error;
+}
+
+// Returns a topic's entry in a request, creating it if needed.
+template <class Topics>
+auto& entry_of(Topics& topics, std::map<Uuid, size_t>& indexes, const Uuid& topic_id) {
+  const auto [entry, is_new] = indexes.emplace(topic_id, topics.size());
+  if (is_new) topics.emplace_back().topic_id = topic_id;
+  return topics[entry->second];
+}
+
+}  // namespace
+
+ReplicaFetcher::ReplicaFetcher(ReplicaShard& shard, int32_t leader) : shard_(shard), leader_(leader) {
+  background_.spawn(run());
+}
+
+void ReplicaFetcher::request_exchange(Shard& owner, FollowedPartitions& partitions) {
+  const auto [entry, is_new] = members_.try_emplace(owner.index(), Member{.owner = &owner, .partitions = &partitions});
+  if (is_new)
+    entry->second.exchange.list_offset = [this](const protocol::ListOffsetsRequest& request) {
+      return runtime::call_on(shard_.shard, [this, request] { return list_offset(request); });
+    };
+  entry->second.needs_exchange = true;
+  changed_.notify_all();
+  if (std::exchange(may_interrupt_, false) && !MOLDAU_MUTANT("new-follower-waits-for-fetch"))
+    background_.spawn(interrupt());
+}
+
+task<void> ReplicaFetcher::stop() {
+  stopping_ = true;
+  changed_.notify_all();
+  if (connection_ != nullptr) connection_->close();
+  co_await background_.join();
+}
+
+// --- the loop ---
+
+task<void> ReplicaFetcher::run() {
+  while (!stopping_) {
+    co_await exchange();
+    if (stopping_) break;
+    if (wrong_peer_.should_reconnect()) {
+      disconnect({.message = "the node at its address keeps responding that it is not the leader"});
+    } else if (connection_ == nullptr || !connection_->is_open()) {
+      co_await connect();
+    } else if (FetchRequest request = next_request();
+               total(&FetchExchange::in_session_count) > 0 || !request.forgotten_topics_data.empty()) {
+      co_await fetch(std::move(request));
+    } else {
+      pending_response_.reset();
+      co_await wait_for_work(INT32_MAX);
+    }
+  }
+}
+
+task<void> ReplicaFetcher::exchange() {
+  runtime::Scope exchanges;
+  for (auto& [index, member] : members_) {
+    FetchExchange& exchange = member.exchange;
+    exchange.positions.clear();
+    exchange.forgotten.clear();
+    exchange.is_full = session_epoch_ == 0;
+    const bool needs_exchange = std::exchange(member.needs_exchange, false);
+    if (!needs_exchange && !exchange.is_full && !exchange.has_more && exchange.responses.empty()) continue;
+    exchange.failure = last_error_;
+    exchanges.spawn(
+        runtime::call_on(*member.owner, [&member] { return member.partitions->exchange(member.exchange); }));
+  }
+  if (exchanges.running() > 0) co_await exchanges.join();
+  for (auto& [index, member] : members_) {
+    member.exchange.responses.clear();
+    // A removed partition may have a new leader, in which case the errors did not indicate a wrong peer.
+    if (std::exchange(member.exchange.has_removed, false)) wrong_peer_ = {};
+  }
+  response_.reset();
+}
+
+task<void> ReplicaFetcher::fetch(FetchRequest request) {
+  const metadata::ReplicationConfig& config = shard_.replicas.config.replication;
+  expect_response();
+  may_interrupt_ = !is_exchange_requested();
+  if (may_interrupt_) request.max_wait_ms = config.fetch_wait_max_ms;
+  auto response = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms);
+  may_interrupt_ = false;
+  if (stopping_) co_return;
+  if (!response) {
+    disconnect(response.error());
+    co_return co_await wait_for_work(config.fetch_backoff_ms / 4);
+  }
+  pending_response_.reset();
+  if (const ErrorCode error = response->message.error_code; error != ErrorCode::none) {
+    disconnect({.message = std::string(protocol::error_message(error))});
+    if (!is_session_error(error)) co_await wait_for_work(config.fetch_backoff_ms);
+    co_return;
+  }
+  response_ = std::move(*response);
+  distribute(response_->message);
+}
+
+// Without this, producers to a partition that is not yet in the session would wait until the delayed fetch completes.
+// Sending an empty fetch completes it early. An Apache Kafka leader simply responds to both in order.
+task<void> ReplicaFetcher::interrupt() {
+  const auto connection = connection_;
+  (void)co_await connection->call<FetchResponse>(empty_request(), shard_.replicas.config.replication.fetch_wait_max_ms);
+}
+
+task<void> ReplicaFetcher::wait_for_work(int64_t timeout_ms) {
+  if (!stopping_ && !is_exchange_requested())
+    (void)co_await changed_.wait_until(Shard::current().now_us() + timeout_ms * 1000);
+}
+
+bool ReplicaFetcher::is_exchange_requested() const {
+  return std::ranges::any_of(members_, [](const auto& member) { return member.second.needs_exchange; });
+}
+
+size_t ReplicaFetcher::total(size_t FetchExchange::* count) const {
+  size_t sum = 0;
+  for (const auto& [index, member] : members_) sum += member.exchange.*count;
+  return sum;
+}
+
+// --- the connection ---
+
+bool ReplicaFetcher::awaits_response() const {
+  const metadata::Broker* broker = find_leader(shard_, leader_);
+  return pending_response_ && broker != nullptr && broker->epoch == pending_response_->broker_epoch;
+}
+
+void ReplicaFetcher::expect_response() {
+  const metadata::Broker* broker = find_leader(shard_, leader_);
+  if (broker != nullptr && !awaits_response()) pending_response_ = {Shard::current().now_ms(), broker->epoch};
+}
+
+int64_t ReplicaFetcher::unresponsive_ms() const {
+  return awaits_response() ? Shard::current().now_ms() - pending_response_->since_ms : 0;
+}
+
+task<void> ReplicaFetcher::connect() {
+  session_epoch_ = 0;  // a new connection may be served by a different fetch session cache
+  // A broker fenced for being unreachable leads no partitions. Keep probing it to find out when it can be unfenced.
+  if (total(&FetchExchange::followed_count) == 0 && (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
+    pending_response_.reset();
+    co_return co_await wait_for_work(INT32_MAX);
+  }
+  expect_response();
+  const metadata::NodeConfig& config = shard_.replicas.config;
+  const metadata::Broker* broker = find_leader(shard_, leader_);
+  const metadata::Endpoint* endpoint =
+      broker == nullptr ? nullptr : broker->find_endpoint(config.network.inter_broker_listener_name);
+  client::client_result<std::shared_ptr<client::BrokerConnection>> opened = fail(client::Error{
+      .message = fmt::format("node {} has no listener {}", leader_, config.network.inter_broker_listener_name)});
+  if (endpoint != nullptr)
+    opened = co_await client::BrokerConnection::open(
+        shard_.replicas.environment, background_, {endpoint->host, endpoint->port},
+        {.client_id = fmt::format("broker-{}-fetcher-{}", config.node_id, shard_.shard.index()),
+         .connect_timeout_ms = leader_connect_timeout_ms,
+         .request_timeout_ms = config.replication.socket_timeout_ms,
+         .security = shard_.replicas.inter_broker_security});
+  if (!opened) {
+    disconnect(opened.error());
+    co_return co_await wait_for_work(config.replication.fetch_backoff_ms / 4);
+  }
+  connection_ = *opened;
+  wrong_peer_ = {};
+  last_error_.clear();
+  if (stopping_) connection_->close();
+}
+
+void ReplicaFetcher::disconnect(const client::Error& error) {
+  if (connection_ != nullptr) std::exchange(connection_, nullptr)->close();
+  session_epoch_ = 0;
+  wrong_peer_ = {};
+  const size_t count = total(&FetchExchange::followed_count);
+  if (std::exchange(last_error_, error.message) != error.message && !stopping_ && count > 0)
+    log_warning("cannot replicate {} partitions from node {}; retrying: {}", count, leader_, error.message);
+}
+
+// --- requests and responses ---
+
+FetchRequest ReplicaFetcher::empty_request() const {
+  FetchRequest request;
+  request.replica_id = shard_.replicas.config.node_id.value();
+  request.replica_state.replica_id = request.replica_id;
+  request.replica_state.replica_epoch = shard_.replicas.broker_epoch;
+  return request;
+}
+
+FetchRequest ReplicaFetcher::next_request() const {
+  const metadata::ReplicationConfig& config = shard_.replicas.config.replication;
+  FetchRequest request = empty_request();
+  request.min_bytes = config.fetch_min_bytes;
+  request.max_bytes = config.fetch_response_max_bytes;
+  request.session_id = session_id_;
+  request.session_epoch = session_epoch_;
+  std::map<Uuid, size_t> topics;
+  std::map<Uuid, size_t> forgotten_topics;
+  for (const auto& [index, member] : members_) {
+    for (const auto& [key, position] : member.exchange.positions) {
+      auto& partition_request = entry_of(request.topics, topics, key.topic_id).partitions.emplace_back();
+      partition_request.partition = key.partition;
+      partition_request.current_leader_epoch = position.leader_epoch.value();
+      partition_request.fetch_offset = position.offset.value();
+      partition_request.last_fetched_epoch = position.last_fetched_epoch.value();
+      partition_request.log_start_offset = position.log_start.value();
+      partition_request.partition_max_bytes = config.fetch_max_bytes;
+    }
+    for (const PartitionKey& key : member.exchange.forgotten)
+      entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id).partitions.push_back(key.partition);
+  }
+  // Fetch sessions rotate partitions for fairness, but the leader's session cache may be full. Shuffle, so that a
+  // partition with a backlog cannot starve the others.
+  if (session_epoch_ == 0 && !MOLDAU_MUTANT("sessionless-follower-starves")) {
+    std::minstd_rand random(static_cast<uint32_t>(shard_.replicas.environment.random()));
+    std::ranges::shuffle(request.topics, random);
+    for (auto& topic : request.topics) std::ranges::shuffle(topic.partitions, random);
+  }
+  return request;
+}
+
+void ReplicaFetcher::distribute(const FetchResponse& response) {
+  session_id_ = response.session_id;
+  session_epoch_ = session_id_ == 0 ? 0 : session_epoch_ % INT32_MAX + 1;
+  for (const auto& topic : response.responses) {
+    for (const auto& partition : topic.partitions) {
+      wrong_peer_.record(partition.error_code, Shard::current().now_ms());
+      const PartitionKey key{topic.topic_id, partition.partition_index};
+      const auto member = members_.find(shard_.replicas.shard_of(key.topic_id, key.partition).shard.index());
+      if (member != members_.end()) member->second.exchange.responses.emplace_back(key, &partition);
+    }
+  }
+}
+
+task<std::optional<Offset>> ReplicaFetcher::list_offset(protocol::ListOffsetsRequest request) {
+  const auto response = co_await connection_->call<protocol::ListOffsetsResponse>(std::move(request));
+  if (!response || response->message.topics.empty() || response->message.topics.front().partitions.empty())
+    co_return std::nullopt;
+  const auto& partition_response = response->message.topics.front().partitions.front();
+  if (partition_response.error_code != ErrorCode::none || partition_response.offset < 0) co_return std::nullopt;
+  co_return Offset(partition_response.offset);
+}
+
+}  // namespace moldau::replicas

@@ -1,0 +1,77 @@
+// ReplicaFetcher: fetches from one other broker for the FollowedPartitions of one or more shards.
+//
+// It keeps one connection, one fetch session (KIP-227), and one fetch in flight, because a fetch offset acknowledges
+// all earlier records to the leader. The shards apply a response in parallel. Kafka: ReplicaFetcherThread.
+//
+// Owned by ReplicaFetchers, and used on the shard that owns its connection.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/connection.h"
+#include "client/wrong_peer_detector.h"
+#include "protocol/messages/fetch_request.h"
+#include "replicas/fetcher/followed_partitions.h"
+
+namespace moldau::replicas {
+
+class ReplicaFetcher {
+ public:
+  ReplicaFetcher(ReplicaShard& shard, int32_t leader);
+
+  // Schedules partitions.exchange() on `owner`, and fetches for these partitions from then on. They must outlive
+  // stop().
+  void request_exchange(runtime::Shard& owner, FollowedPartitions& partitions);
+  [[nodiscard]] runtime::task<void> stop();
+  // How long the fetcher has been waiting for a response from the leader's current incarnation, excluding local disk
+  // I/O.
+  [[nodiscard]] int64_t unresponsive_ms() const;
+
+ private:
+  struct PendingResponse {
+    int64_t since_ms = 0;
+    int64_t broker_epoch = -1;  // the leader's broker epoch
+  };
+  struct Member {
+    runtime::Shard* owner = nullptr;
+    FollowedPartitions* partitions = nullptr;
+    bool needs_exchange = false;
+    FetchExchange exchange;
+  };
+
+  runtime::task<void> run();
+  runtime::task<void> exchange();
+  runtime::task<void> fetch(protocol::FetchRequest request);
+  runtime::task<void> interrupt();
+  runtime::task<void> wait_for_work(int64_t timeout_ms);
+  [[nodiscard]] size_t total(size_t FetchExchange::* count) const;
+  [[nodiscard]] bool is_exchange_requested() const;
+  runtime::task<void> connect();
+  [[nodiscard]] bool awaits_response() const;
+  void expect_response();
+  void disconnect(const client::Error& error);
+  [[nodiscard]] protocol::FetchRequest empty_request() const;
+  [[nodiscard]] protocol::FetchRequest next_request() const;
+  void distribute(const protocol::FetchResponse& response);
+  [[nodiscard]] runtime::task<std::optional<Offset>> list_offset(protocol::ListOffsetsRequest request);
+
+  ReplicaShard& shard_;
+  int32_t leader_;
+  std::map<int, Member> members_;  // by shard
+  std::shared_ptr<client::BrokerConnection> connection_;
+  std::optional<client::DecodedResponse<protocol::FetchResponse>> response_;  // kept until all members have applied it
+  std::optional<PendingResponse> pending_response_;
+  client::WrongPeerDetector wrong_peer_;
+  int32_t session_id_ = 0;
+  int32_t session_epoch_ = 0;  // for the next request; 0 means a full fetch, which starts a new session
+  std::string last_error_;     // empty while connected
+  runtime::Signal changed_;
+  bool may_interrupt_ = false;  // a fetch is in flight, and may be waiting at the leader
+  bool stopping_ = false;
+  runtime::Scope background_;
+};
+
+}  // namespace moldau::replicas

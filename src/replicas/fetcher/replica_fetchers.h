@@ -1,0 +1,46 @@
+// ReplicaFetchers: starts and stops the fetchers for this broker's follower replicas. Kafka: ReplicaFetcherManager.
+//
+// Owned by the node. Several shards share one fetcher per leader, plus a second one for topics with
+// moldau.durable.acks. This way the records of one Produce request are replicated in one response, whichever of these
+// shards own their partitions.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "replicas/fetcher/replica_fetcher.h"
+#include "replicas/replicas.h"
+
+namespace moldau::replicas {
+
+class ReplicaFetchers final : public Subscriber {
+ public:
+  explicit ReplicaFetchers(Replicas& replicas);
+  ~ReplicaFetchers() override;
+
+  runtime::task<void> became_leader(ReplicaShard& shard, Partition& partition) override;
+  runtime::task<void> became_follower(ReplicaShard& shard, Partition& partition) override;
+  runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override;
+  runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
+  // The brokers from which a fetcher has had no response for `timeout_ms`, sorted.
+  [[nodiscard]] runtime::task<std::vector<int32_t>> unreachable_leaders(int64_t timeout_ms);
+  [[nodiscard]] runtime::task<void> stop();
+
+ private:
+  using Source = std::pair<int32_t, bool>;  // a leader, and whether the topics have moldau.durable.acks
+  struct ShardState {
+    std::map<Source, std::unique_ptr<FollowedPartitions>> followed;
+    std::unordered_map<PartitionKey, FollowedPartitions*, PartitionKeyHash> by_partition;
+    std::map<Source, std::unique_ptr<ReplicaFetcher>> fetchers;  // fetchers whose connections are on this shard
+    bool is_stopped = false;
+  };
+  static FollowedPartitions* remove_follower(ShardState& state, const PartitionKey& key);
+  [[nodiscard]] ReplicaShard& fetching_shard(const runtime::Shard& owner, int32_t leader) const;
+  void request_exchange(runtime::Shard& owner, Source source, FollowedPartitions& partitions);
+
+  Replicas& replicas_;
+  runtime::PerShard<ShardState> shards_;
+};
+
+}  // namespace moldau::replicas

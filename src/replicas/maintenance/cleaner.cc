@@ -1,0 +1,177 @@
+#include "replicas/maintenance/cleaner.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "base/log.h"
+#include "replicas/directories/directory_set.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+
+Cleaner::Cleaner(Replicas& replicas)
+    : replicas_(replicas), per_shard_(replicas.environment.shards(), [this](const runtime::Shard& shard) {
+        return std::make_unique<ShardCleaner>(replicas_.shards.of(shard), throttle_);
+      }) {}
+Cleaner::~Cleaner() = default;
+
+task<void> Cleaner::start() {
+  if (!replicas_.config.logs.log_cleaner_enable) co_return;
+  co_await per_shard_.on_all([](ShardCleaner& cleaner) { cleaner.load_checkpoints(); });
+  started_ = true;
+  last_scan_ms_ = replicas_.wall_clock_ms();
+  apply_settings(*replicas_.first_shard().image);
+}
+
+task<void> Cleaner::stop() {
+  stopping_ = true;
+  wake_.notify_all();
+  co_await per_shard_.on_all([](ShardCleaner& cleaner) { return cleaner.stop(); });
+  co_await workers_.join();
+}
+
+task<void> Cleaner::broker_settings_changed(const metadata::MetadataImage& image) {
+  if (!started_ || stopping_) co_return;
+  apply_settings(image);
+  co_await per_shard_.on_all([](ShardCleaner& cleaner) { cleaner.throttle_changed(); });
+}
+
+void Cleaner::apply_settings(const metadata::MetadataImage& image) {
+  settings_ = cleaner_settings(replicas_.effective_config(image));
+  settings_.dedupe_buffer_bytes =
+      std::min<uint64_t>(settings_.dedupe_buffer_bytes, replicas_.environment.memory_plan().offset_map_bytes);
+  throttle_.set_bytes_per_second(settings_.io_max_bytes_per_second);
+  start_missing_workers();
+  wake_.notify_all();
+}
+
+void Cleaner::start_missing_workers() {
+  while (running_workers_ < settings_.workers) workers_.spawn(run_worker(running_workers_++));
+}
+
+// After log.cleaner.threads is lowered, the workers with the highest indexes exit.
+task<void> Cleaner::run_worker(int64_t index) {
+  while (!stopping_ && index < settings_.workers) {
+    if (co_await clean_dirtiest()) continue;
+    const runtime::Shard& shard = replicas_.first_shard().shard;
+    const int64_t deadline_us = shard.now_us() + std::clamp<int64_t>(settings_.backoff_ms, 1, INT64_MAX / 4000) * 1000;
+    if (!stopping_ && index < settings_.workers) (void)co_await wake_.wait_until(deadline_us);
+  }
+  --running_workers_;
+  if (!stopping_) start_missing_workers();
+}
+
+task<bool> Cleaner::clean_dirtiest() {
+  std::optional<ShardCleaner::Candidate> dirtiest;
+  {
+    // Workers choose one at a time, so that no two choose the same log.
+    const auto lock = co_await selection_mutex_.lock();
+    const int64_t now_ms = replicas_.clock.now_ms();
+    const std::vector<ShardCleaner::ScanResult> scans =
+        co_await per_shard_.on_all([now_ms](ShardCleaner& cleaner) { return cleaner.scan(now_ms); });
+    last_scan_ms_ = now_ms;
+    max_dirty_ratio_ = 0;
+    max_delay_ms_ = 0;
+    for (const ShardCleaner::ScanResult& scan : scans) {
+      max_dirty_ratio_ = std::max(max_dirty_ratio_, scan.max_dirty_ratio);
+      max_delay_ms_ = std::max(max_delay_ms_, scan.max_delay_ms);
+      if (scan.dirtiest && (!dirtiest || scan.dirtiest->dirty_ratio > dirtiest->dirty_ratio)) dirtiest = scan.dirtiest;
+    }
+    if (!dirtiest || stopping_) co_return false;
+    ReplicaShard& owner = replicas_.shard_of(dirtiest->key.topic_id, dirtiest->key.partition);
+    const bool is_reserved =
+        co_await runtime::call_on(owner.shard, [&] { return runtime::ready(of(owner).reserve(dirtiest->key)); });
+    if (!is_reserved) co_return !stopping_;
+  }
+  storage::CleaningOptions options;
+  options.map = settings_.map_limits();
+  options.io_buffer_bytes = settings_.block_bytes();
+  options.chunk_bytes = settings_.throttle_interval_bytes();
+  ReplicaShard& owner = replicas_.shard_of(dirtiest->key.topic_id, dirtiest->key.partition);
+  const bool is_cleaned = co_await runtime::call_on(owner.shard, [&] { return of(owner).clean(*dirtiest, options); });
+  if (is_cleaned) co_await write_checkpoints();
+  co_return is_cleaned;
+}
+
+task<void> Cleaner::write_checkpoints() {
+  // Checkpoint the log start offsets first. Records below the log start offset are not compacted with the rest. If a
+  // crash moved the log start offset back below the cleaner checkpoint, these records would count as clean and outlive
+  // their tombstones.
+  co_await replicas_.directories->checkpoint_recovery_points(replicas_);
+  const auto lock = co_await replicas_.directories->lock_checkpoints();
+  std::vector<std::vector<ShardCleaner::Checkpoint>> per_shard =
+      co_await per_shard_.on_all([](const ShardCleaner& cleaner) { return cleaner.checkpoints(); });
+  std::map<std::string, std::vector<storage::PartitionOffset>> by_directory;
+  for (auto& checkpoints : per_shard)
+    for (ShardCleaner::Checkpoint& checkpoint : checkpoints)
+      by_directory[checkpoint.log_dir].push_back(std::move(checkpoint.offset));
+  for (const auto& directory : replicas_.directories->directories()) {
+    std::vector<storage::PartitionOffset>& offsets = by_directory[directory->path()];
+    std::ranges::sort(offsets, {},
+                      [](const storage::PartitionOffset& entry) { return std::tie(entry.topic, entry.partition); });
+    if (directory->files->is_offline() || offsets == directory->written_cleaner_offsets) continue;
+    if (const auto written = co_await directory->files->write_cleaner_offsets(offsets))
+      directory->written_cleaner_offsets = std::move(offsets);
+    else
+      log_error("{}", written.error().message);
+  }
+}
+
+// --- metrics ---
+
+task<std::vector<MetricFamily>> Cleaner::describe() {
+  const std::vector<std::vector<ShardCleaner::LogStats>> per_shard =
+      co_await per_shard_.on_all([](const ShardCleaner& cleaner) { return cleaner.stats(); });
+  std::vector<MetricFamily> all;
+  const auto gauge = [&all](std::string name, std::string help) -> MetricFamily& {
+    return all.emplace_back(MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge});
+  };
+  const auto add_single_gauge = [&](std::string name, std::string help, double value) {
+    gauge(std::move(name), std::move(help)).samples.push_back({.value = value});
+  };
+  const auto labels = [](const ShardCleaner::LogStats& log) {
+    return MetricLabels{{"topic", log.topic}, {"partition", std::to_string(log.partition)}};
+  };
+  add_single_gauge("moldau_cleaner_seconds_since_last_run",
+                   "Seconds since the log cleaner last checked for a log to compact.",
+                   static_cast<double>(std::max<int64_t>(replicas_.wall_clock_ms() - last_scan_ms_, 0)) / 1000);
+  add_single_gauge("moldau_cleaner_max_dirty_ratio", "Dirty ratio of the dirtiest log at the log cleaner's last check.",
+                   max_dirty_ratio_);
+  add_single_gauge("moldau_cleaner_max_compaction_delay_seconds",
+                   "How far the most overdue log exceeds its max.compaction.lag.ms.",
+                   static_cast<double>(max_delay_ms_) / 1000);
+  MetricFamily ratios{.name = "moldau_log_dirty_ratio",
+                      .help = "Fraction of a compacted log that is awaiting compaction.",
+                      .kind = MetricKind::gauge,
+                      .samples = {}};
+  MetricFamily bytes{.name = "moldau_log_cleanable_bytes",
+                     .help = "Bytes in a compacted log that are awaiting compaction.",
+                     .kind = MetricKind::gauge,
+                     .samples = {}};
+  MetricFamily uncleanable_logs{.name = "moldau_log_uncleanable",
+                                .help = "1 if a log is uncleanable and is skipped until the node restarts.",
+                                .kind = MetricKind::gauge,
+                                .samples = {}};
+  double uncleanable = 0;
+  for (const auto& logs : per_shard) {
+    for (const ShardCleaner::LogStats& log : logs) {
+      ratios.samples.push_back({.labels = labels(log), .value = log.dirty_ratio});
+      bytes.samples.push_back({.labels = labels(log), .value = static_cast<double>(log.cleanable_bytes)});
+      if (log.uncleanable_reason.empty()) continue;
+      ++uncleanable;
+      MetricLabels with_reason = labels(log);
+      with_reason.emplace_back("reason", log.uncleanable_reason);
+      uncleanable_logs.samples.push_back({.labels = std::move(with_reason), .value = 1});
+    }
+  }
+  all.push_back(std::move(ratios));
+  all.push_back(std::move(bytes));
+  all.push_back(std::move(uncleanable_logs));
+  add_single_gauge("moldau_cleaner_uncleanable_partitions",
+                   "Number of uncleanable partitions, which are skipped until the node restarts.", uncleanable);
+  co_return all;
+}
+
+}  // namespace moldau::replicas

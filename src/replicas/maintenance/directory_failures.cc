@@ -1,0 +1,79 @@
+#include "replicas/maintenance/directory_failures.h"
+
+#include "base/log.h"
+#include "replicas/directories/directory_assignments.h"
+#include "replicas/directories/directory_set.h"
+#include "replicas/maintenance/replica_mover.h"
+#include "replicas/partition.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+
+static constexpr int64_t report_retry_ms = 500;
+
+void DirectoryFailures::attach() {
+  // The callback runs on the shard whose write has failed.
+  replicas_.directories->on_failure([this](LogDir& directory) {
+    replicas_.first_shard().shard.post([this, alive = std::weak_ptr(alive_), &directory] {
+      if (!alive.expired()) on_failure(directory);  // expired if the node has shut down since
+    });
+  });
+}
+
+task<void> DirectoryFailures::watch() {
+  watching_ = true;
+  for (const auto& directory : replicas_.directories->directories())
+    if (directory->is_offline() && !directory->id.is_reserved_directory()) co_await handle(*directory);
+}
+
+task<void> DirectoryFailures::stop() {
+  stopping_ = true;
+  stop_requested_.notify_all();
+  co_await background_.join();
+}
+
+void DirectoryFailures::on_failure(LogDir& directory) {
+  if (watching_ && !stopping_) background_.spawn(handle(directory));
+}
+
+task<void> DirectoryFailures::notify_partitions(ReplicaShard& shard, const LogDir& directory) {
+  co_await mover_.of(shard).directory_failed(directory);
+  std::vector<std::shared_ptr<Partition>> affected;
+  for (const auto& [key, partition] : shard.partitions)
+    if (partition->log().log_dir() == directory.path()) affected.push_back(partition);
+  for (const auto& partition : affected) partition->directory_failed();
+  if (!affected.empty())
+    log_warning("log directory {} has failed: {} partitions are offline until it is repaired and the node is restarted",
+                directory.path(), affected.size());
+}
+
+task<void> DirectoryFailures::handle(LogDir& directory) {
+  DirectorySet& directories = *replicas_.directories;
+  if (&directory == &directories.metadata_directory()) {
+    shut_down_node_("the metadata log directory has failed: " + directory.path());
+    co_return;
+  }
+  if (directories.all_offline()) {
+    shut_down_node_("all log directories have failed, the last one was " + directory.path());
+    co_return;
+  }
+  co_await replicas_.shards.on_all([&](ReplicaShard& shard) { return notify_partitions(shard, directory); });
+  const runtime::Shard& shard = replicas_.first_shard().shard;
+  const int64_t deadline_us = shard.now_us() + replicas_.config.logs.log_dir_failure_timeout_ms * 1000;
+  while (!stopping_) {
+    if (co_await notify_controller()) co_return;
+    if (shard.now_us() >= deadline_us) {
+      shut_down_node_("could not report a failed log directory to the controller within log.dir.failure.timeout.ms: " +
+                      directory.path());
+      co_return;
+    }
+    (void)co_await stop_requested_.wait_until(shard.now_us() + report_retry_ms * 1000);
+  }
+}
+
+task<bool> DirectoryFailures::notify_controller() {
+  co_return co_await assignments_.send() && (co_await lifecycle_.report_directories()).has_value();
+}
+
+}  // namespace moldau::replicas

@@ -1,0 +1,31 @@
+// Maintenance: periodic work on this node's partitions and directories: retention, removal of deleted files, producer
+// id expiration, flushes, checkpoints, and free space and clock checks.
+//
+// Owned by the node. Every shard runs jobs for its partitions; shard 0 also runs those for the directories.
+#pragma once
+
+#include "replicas/maintenance/clock_monitor.h"
+#include "replicas/replicas.h"
+#include "runtime/per_shard.h"
+#include "runtime/periodic_work.h"
+
+namespace moldau::replicas {
+
+class Maintenance {
+ public:
+  Maintenance(Replicas& replicas, ClockMonitor& clock);
+
+  // On shard 0, once the partitions are open.
+  [[nodiscard]] runtime::task<void> start();
+  [[nodiscard]] runtime::task<void> stop();
+
+ private:
+  void start_on(ReplicaShard& shard);
+  void start_for_directories();
+
+  Replicas& replicas_;
+  ClockMonitor& clock_;
+  runtime::PerShard<runtime::PeriodicWork> work_;
+};
+
+}  // namespace moldau::replicas

@@ -1,0 +1,25 @@
+// Repairer: restores corrupt records from other replicas. It picks up corruption found by the scrubber or a reader,
+// fetches the records from the leader or a follower, and splices them in with storage/log/log_repair.h.
+//
+// The node creates it before it loads its logs, starts it once they are open, and stops it before the cleaner. Each
+// shard has a ShardRepairer for its logs. See docs/internals/scrubbing.md.
+#pragma once
+
+#include "replicas/maintenance/shard_repairer.h"
+#include "replicas/replicas.h"
+
+namespace moldau::replicas {
+
+class Repairer {
+ public:
+  Repairer(Replicas& replicas, Cleaner& cleaner);
+
+  // On shard 0.
+  [[nodiscard]] runtime::task<void> start();
+  [[nodiscard]] runtime::task<void> stop();
+
+ private:
+  runtime::PerShard<ShardRepairer> per_shard_;
+};
+
+}  // namespace moldau::replicas

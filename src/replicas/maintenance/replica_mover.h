@@ -1,0 +1,42 @@
+// ReplicaMover: moves partitions between log directories (AlterReplicaLogDirs, KIP-113). Each shard has a ShardMover
+// for its partitions; all of them share replica.alter.log.dirs.io.max.bytes.per.second.
+//
+// The node creates it before it loads its logs, starts it once they are open, and stops it before they are closed.
+// Kafka: ReplicaAlterLogDirsManager.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "base/metrics.h"
+#include "replicas/io_throttle.h"
+#include "replicas/maintenance/shard_mover.h"
+#include "replicas/subscriber.h"
+#include "runtime/per_shard.h"
+
+namespace moldau::replicas {
+
+class ReplicaMover final : public Subscriber {
+ public:
+  ReplicaMover(Replicas& replicas, MoveDependencies dependencies);
+  ~ReplicaMover() override;
+
+  // On shard 0.
+  [[nodiscard]] runtime::task<void> start();
+  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> opened(ReplicaShard& shard, Partition& partition, const metadata::Partition&) override {
+    return of(shard).resume(partition);
+  }
+  runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return of(shard).release(key); }
+  runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+
+  [[nodiscard]] ShardMover& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
+
+ private:
+  Replicas& replicas_;
+  IoThrottle throttle_;
+  runtime::PerShard<ShardMover> per_shard_;
+};
+
+}  // namespace moldau::replicas

@@ -1,0 +1,105 @@
+#include "replicas/maintenance/scrubber.h"
+
+#include <algorithm>
+
+#include "replicas/maintenance/shard_scrubber.h"
+#include "replicas/partition.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+
+namespace {
+
+ScrubSettings scrub_settings(const metadata::EffectiveConfig& config) {
+  return {metadata::node_integer(config, "moldau.scrub.bytes.per.second"),
+          metadata::node_integer(config, "moldau.scrub.interval.ms")};
+}
+
+struct ScrubStats {
+  int64_t last_pass_ms = INT64_MAX;
+  struct Corruption {
+    std::string topic;
+    int32_t partition = 0;
+    uint64_t ranges = 0;
+    uint64_t bytes = 0;
+    int64_t offsets = 0;
+  };
+  std::vector<Corruption> corrupt_partitions;
+};
+
+ScrubStats collect_scrub_stats(const ShardScrubber& scrubber) {
+  ScrubStats stats{.last_pass_ms = scrubber.last_pass_ms(), .corrupt_partitions = {}};
+  for (const auto& [key, partition] : scrubber.partitions()) {
+    const storage::Log& log = partition->log();
+    ScrubStats::Corruption corruption{log.topic(), log.partition()};
+    for (const storage::QuarantinedRange& range : log.quarantined()) {
+      ++corruption.ranges;
+      corruption.bytes += range.size_bytes;
+      corruption.offsets += range.end_offset - range.first_offset;
+    }
+    if (corruption.ranges > 0) stats.corrupt_partitions.push_back(std::move(corruption));
+  }
+  return stats;
+}
+
+}  // namespace
+
+Scrubber::Scrubber(Replicas& replicas)
+    : replicas_(replicas), per_shard_(replicas.environment.shards(), [this](const runtime::Shard& shard) {
+        return std::make_unique<ShardScrubber>(replicas_.shards.of(shard), throttle_);
+      }) {}
+Scrubber::~Scrubber() = default;
+
+task<void> Scrubber::start() {
+  started_ = true;
+  co_await broker_settings_changed(*replicas_.first_shard().image);
+  co_await per_shard_.on_all([](ShardScrubber& scrubber) { scrubber.start(); });
+}
+
+task<void> Scrubber::stop() {
+  started_ = false;
+  co_await per_shard_.on_all([](ShardScrubber& scrubber) { return scrubber.stop(); });
+}
+
+task<void> Scrubber::removed(ReplicaShard& shard, PartitionKey key) { return of(shard).release(key); }
+
+task<void> Scrubber::broker_settings_changed(const metadata::MetadataImage& image) {
+  if (!started_) co_return;
+  const ScrubSettings settings = scrub_settings(replicas_.effective_config(image));
+  throttle_.set_bytes_per_second(static_cast<double>(settings.bytes_per_second));
+  co_await per_shard_.on_all([settings](ShardScrubber& scrubber) { scrubber.apply_settings(settings); });
+}
+
+task<std::vector<MetricFamily>> Scrubber::describe() {
+  const std::vector<ScrubStats> per_shard = co_await per_shard_.on_all(collect_scrub_stats);
+  const auto gauge = [](std::string name, std::string help) {
+    return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};
+  };
+  MetricFamily age = gauge("moldau_scrub_seconds_since_last_pass",
+                           "Seconds since the scrubber last finished a pass over all segments, or since startup.");
+  MetricFamily partitions = gauge("moldau_quarantined_partitions", "Partitions with corrupt records.");
+  MetricFamily ranges =
+      gauge("moldau_quarantined_ranges", "Quarantined ranges in a partition, for which clients get CORRUPT_MESSAGE.");
+  MetricFamily bytes = gauge("moldau_quarantined_bytes", "Bytes in quarantined ranges.");
+  MetricFamily offsets = gauge("moldau_quarantined_offsets", "Offsets in quarantined ranges.");
+  int64_t oldest_ms = INT64_MAX;
+  double corrupt_partitions = 0;
+  for (const ScrubStats& shard : per_shard) {
+    oldest_ms = std::min(oldest_ms, shard.last_pass_ms);
+    for (const ScrubStats::Corruption& corruption : shard.corrupt_partitions) {
+      const MetricLabels labels{{"topic", corruption.topic}, {"partition", std::to_string(corruption.partition)}};
+      ++corrupt_partitions;
+      ranges.samples.push_back({.labels = labels, .value = static_cast<double>(corruption.ranges)});
+      bytes.samples.push_back({.labels = labels, .value = static_cast<double>(corruption.bytes)});
+      offsets.samples.push_back({.labels = labels, .value = static_cast<double>(corruption.offsets)});
+    }
+  }
+  age.samples.push_back(
+      {.value = static_cast<double>(std::max<int64_t>(replicas_.wall_clock_ms() - oldest_ms, 0)) / 1000});
+  partitions.samples.push_back({.value = corrupt_partitions});
+  co_return std::vector<MetricFamily>{std::move(age), std::move(partitions), std::move(ranges), std::move(bytes),
+                                      std::move(offsets)};
+}
+
+}  // namespace moldau::replicas

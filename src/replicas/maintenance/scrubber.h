@@ -1,0 +1,40 @@
+// Scrubber: verifies old data in the background, so that corruption is found before a client reads it. It scans the
+// segments of all logs (storage/segment/segment_verification.h) at moldau.scrub.bytes.per.second.
+//
+// The node creates it before it loads its logs, starts it once they are open, and stops it before they are closed. Each
+// shard has a ShardScrubber for its logs; all of them share the rate. See docs/internals/scrubbing.md.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "base/metrics.h"
+#include "replicas/io_throttle.h"
+#include "replicas/replicas.h"
+
+namespace moldau::replicas {
+
+class ShardScrubber;
+
+class Scrubber final : public Subscriber {
+ public:
+  explicit Scrubber(Replicas& replicas);
+  ~Scrubber() override;
+
+  // On shard 0.
+  [[nodiscard]] runtime::task<void> start();
+  [[nodiscard]] runtime::task<void> stop();
+  runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override;
+  runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+
+  [[nodiscard]] ShardScrubber& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
+
+ private:
+  Replicas& replicas_;
+  IoThrottle throttle_;
+  runtime::PerShard<ShardScrubber> per_shard_;
+  bool started_ = false;
+};
+
+}  // namespace moldau::replicas

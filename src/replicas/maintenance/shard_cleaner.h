@@ -1,0 +1,108 @@
+// ShardCleaner: the per-shard part of the log cleaner. It keeps the cleaner checkpoints, finds the dirtiest log, and
+// compacts a log when the Cleaner (replicas/maintenance/cleaner.h) requests a round.
+//
+// Owned by the Cleaner, used on its shard. An uncleanable log is skipped until the node restarts. Kafka:
+// LogCleanerManager.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <unordered_map>
+
+#include "replicas/io_throttle.h"
+#include "replicas/replica_shard.h"
+#include "runtime/signal.h"
+#include "storage/checkpoints.h"
+#include "storage/compaction/cleanable_log.h"
+
+namespace moldau::replicas {
+
+class ShardCleaner {
+ public:
+  ShardCleaner(ReplicaShard& shard, IoThrottle& throttle);
+
+  // Cancels throttle delays imposed by the previous rate.
+  void throttle_changed() { changed_.notify_all(); }
+
+  // Loads the checkpoints of the partitions that are open now. Partitions that open later start without one.
+  void load_checkpoints();
+  struct Checkpoint {
+    std::string log_dir;
+    storage::PartitionOffset offset;
+  };
+  // The checkpoints of all open partitions.
+  [[nodiscard]] std::vector<Checkpoint> checkpoints() const;
+
+  struct Candidate {
+    PartitionKey key;
+    storage::CleaningRange range;
+    double dirty_ratio = 0;
+  };
+  struct ScanResult {
+    std::optional<Candidate> dirtiest;  // among the logs that need cleaning; null if there are none
+    double max_dirty_ratio = 0;         // across all logs
+    int64_t max_delay_ms = 0;           // largest delay beyond max.compaction.lag.ms
+  };
+  // Measures every compacted log except those that are being cleaned, paused or uncleanable.
+  runtime::task<ScanResult> scan(int64_t now_ms);
+
+  // Reserves the log for a round; clean() or end_repair() must follow. Returns false if it is already reserved, paused,
+  // or deleted.
+  [[nodiscard]] bool reserve(PartitionKey key);
+  // Releases a log that was reserved for repair. If it is intact now, it is no longer marked uncleanable.
+  void end_repair(PartitionKey key, bool is_intact);
+  // Whether the task that reserved the log must abort.
+  [[nodiscard]] bool must_stop(PartitionKey key) const;
+  // Marks the entire log as dirty again.
+  void reset_checkpoint(PartitionKey key) { states_[key].checkpoint.reset(); }
+  // Runs the reserved round. Returns false on failure.
+  runtime::task<bool> clean(Candidate candidate, storage::CleaningOptions options);
+  // Aborts a running round and prevents new ones until resume(). Used during a move to another directory: a future log
+  // copied partly before and partly after a round could resurrect a deleted record.
+  runtime::task<void> pause(PartitionKey key);
+  void resume(PartitionKey key);
+  // Aborts a running round and drops the state of a partition whose log is about to be closed. Remove the partition
+  // from the shard first.
+  runtime::task<void> release(PartitionKey key);
+  // Aborts all rounds and prevents new ones.
+  runtime::task<void> stop();
+
+  // Results of the last scan, for metrics.
+  struct LogStats {
+    std::string topic;
+    int32_t partition = 0;
+    double dirty_ratio = 0;
+    uint64_t cleanable_bytes = 0;
+    int64_t delay_ms = 0;
+    std::string uncleanable_reason;  // empty if the log is cleanable
+  };
+  [[nodiscard]] std::vector<LogStats> stats() const;
+
+ private:
+  struct State {
+    std::optional<Offset> checkpoint;
+    bool is_running = false;
+    bool abort_requested = false;
+    bool is_paused = false;
+    int64_t not_before_ms = 0;  // end of the backoff after an I/O error
+    LogStats stats;
+  };
+
+  bool end_round(State& state);
+  runtime::task<void> wait_for_throttle(PartitionKey key, uint64_t bytes);
+  void round_failed(State& state, const storage::Log& log, const storage::Error& error);
+  void record_stats(const storage::Log& log, const storage::CleaningRange& range,
+                    const storage::CleaningOutcome& outcome, int64_t start_us);
+
+  ReplicaShard& shard_;
+  IoThrottle& throttle_;
+  std::unordered_map<PartitionKey, State, PartitionKeyHash> states_;
+  bool stopping_ = false;
+  int running_ = 0;
+  runtime::Signal changed_;  // signaled when a round has finished or must abort
+  struct Counters {
+    Counter *rounds, *failed_rounds, *bytes_read, *bytes_written, *records_read, *records_dropped;
+  } counters_;
+};
+
+}  // namespace moldau::replicas

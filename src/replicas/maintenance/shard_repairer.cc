@@ -1,0 +1,229 @@
+#include "replicas/maintenance/shard_repairer.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "protocol/legacy_batch.h"
+#include "replicas/maintenance/cleaner.h"
+#include "replicas/maintenance/shard_cleaner.h"
+#include "replicas/partition.h"
+#include "replicas/replicas.h"
+
+namespace moldau::replicas {
+
+using protocol::ErrorCode;
+using runtime::task;
+using storage::log_result;
+using storage::ReplicaRecords;
+
+namespace {
+
+constexpr int64_t repair_check_interval_us = 1'000'000;
+constexpr int64_t retry_interval_us = 10'000'000;
+
+}  // namespace
+
+ShardRepairer::ShardRepairer(ReplicaShard& shard, Cleaner& cleaner) : shard_(shard), cleaner_(cleaner) {
+  const auto counter = [&shard](const char* name, const char* help) { return &shard.metrics.counter(name, help); };
+  counters_ = {counter("moldau_repaired_ranges_total", "Corrupt ranges repaired from another replica."),
+               counter("moldau_repaired_bytes_total", "Bytes copied from other replicas to repair corruption."),
+               counter("moldau_failed_repairs_total",
+                       "Partition repair attempts in which no replica could supply the records.")};
+}
+
+task<void> ShardRepairer::stop() {
+  stopping_ = true;
+  shard_.corruption_found.notify_all();
+  co_await work_.join();
+}
+
+task<void> ShardRepairer::run() {
+  while (!stopping_) {
+    // Poll while attempts are tracked: they must be cleared when the corruption is gone, and nothing signals that.
+    (void)co_await shard_.corruption_found.wait_until(
+        attempts_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us);
+    std::vector<PartitionKey> corrupt;
+    for (const auto& [key, partition] : shard_.partitions)
+      if (partition->log().has_corruption() || partition->log().corruption().needs_truncation()) corrupt.push_back(key);
+    std::erase_if(attempts_,
+                  [&](const auto& attempt) { return std::ranges::find(corrupt, attempt.first) == corrupt.end(); });
+    for (const PartitionKey& key : corrupt)
+      if (!stopping_ && shard_.shard.now_us() >= attempts_[key].not_before_us) co_await repair(key);
+  }
+}
+
+// --- one partition ---
+
+task<void> ShardRepairer::repair(PartitionKey key) {
+  const auto found = shard_.partitions.find(key);
+  if (found == shard_.partitions.end()) co_return;
+  const std::shared_ptr<Partition> partition = found->second;
+  const std::shared_ptr<storage::Log> log = partition->shared_log();
+  const bool should_truncate = log->corruption().needs_truncation() && may_truncate(key);
+  ShardCleaner& cleaner = cleaner_.of(shard_);
+  // A partition that is being moved or compacted is retried later. One without other replicas cannot be repaired.
+  const bool is_possible =
+      should_truncate || (log->has_corruption() && !log->corruption().needs_truncation() && !sources(key).empty());
+  if (!is_possible || !cleaner.reserve(key)) co_return;
+  std::string problem;
+  if (!log->is_offline()) {
+    // The other replica's records may be less compacted than ours, so reset the cleaner checkpoint. The seal keeps a
+    // record of the corruption.
+    cleaner.reset_checkpoint(key);
+    if (log->config().is_compacted || should_truncate)
+      co_await runtime::call_on(shard_.replicas.first_shard().shard, [this] { return cleaner_.write_checkpoints(); });
+    problem = co_await (should_truncate ? truncate_corruption(key, partition) : repair_from_any(key, partition));
+  }
+  cleaner.end_repair(key, !log->has_corruption());
+  Attempt& attempt = attempts_[key];
+  if (problem.empty()) attempt.problem.clear();
+  attempt.not_before_us =
+      shard_.shard.now_us() + (attempt.problem.empty() ? repair_check_interval_us : retry_interval_us);
+  if (problem.empty() || stopping_) co_return;
+  counters_.failed->add();
+  if (std::exchange(attempt.problem, problem) != problem)
+    log_warning("{}-{}: cannot repair corrupt records yet, will retry: {}", log->topic(), log->partition(), problem);
+}
+
+const metadata::Partition* ShardRepairer::registration(PartitionKey key) const {
+  const metadata::Topic* topic = shard_.image->find_topic(key.topic_id);
+  return topic == nullptr ? nullptr : topic->find(key.partition);
+}
+
+// The leader comes first. Any replica is a safe source, because it returns only committed records.
+std::vector<int32_t> ShardRepairer::sources(PartitionKey key) const {
+  const metadata::Partition* state = registration(key);
+  if (state == nullptr) return {};
+  std::vector<int32_t> brokers = state->replicas;
+  std::erase_if(brokers, [&](int32_t broker) {
+    return broker == shard_.replicas.config.node_id.value() || !shard_.image->is_active(broker);
+  });
+  if (const auto leader = std::ranges::find(brokers, state->leader); leader != brokers.end())
+    std::iter_swap(brokers.begin(), leader);
+  return brokers;
+}
+
+bool ShardRepairer::may_truncate(PartitionKey key) const {
+  const metadata::Partition* state = registration(key);
+  const int32_t self = shard_.replicas.config.node_id.value();
+  return state != nullptr && state->leader != metadata::no_leader && state->leader != self &&
+         (state->is_lost(self) || !shard_.image->metadata_version().has_directory_assignment());
+}
+
+// Fetches and discards the range to be truncated, to verify that the source can serve it.
+task<log_result<>> ShardRepairer::verify_source(PartitionKey key, PeerReplica source, const storage::Log& log) {
+  const Offset from = log.config().is_compacted ? Offset(0) : log.corruption().from;
+  const std::vector<storage::SegmentPtr> segments = log.segments_between(from, Offset(INT64_MAX));
+  for (size_t i = 0; i < segments.size(); ++i) {
+    const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end_offset() + 1;
+    for (Offset next = std::max(segments[i]->base_offset(), log.log_start_offset()); next < end;) {
+      if (stopping_ || cleaner_.of(shard_).must_stop(key))
+        co_return fail(storage::Error(ErrorCode::operation_not_attempted, "the repair was interrupted"));
+      const auto records = co_await fetch(key, source, next);
+      if (!records && records.error().code == ErrorCode::offset_out_of_range) break;
+      if (!records) co_return fail(records.error());
+      const Offset before = next;
+      protocol::BatchCursor cursor(records->batches);
+      for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
+        next = protocol::read_header_any_magic((*batch)->bytes).next_offset();
+      if (next <= before || next >= records->end) co_return log_result<>{};
+    }
+  }
+  co_return log_result<>{};
+}
+
+// Truncation removes intact records along with the corrupt ones, so first verify that the leader can serve them.
+task<std::string> ShardRepairer::truncate_corruption(PartitionKey key, std::shared_ptr<Partition> partition) {
+  const std::shared_ptr<storage::Log> log = partition->shared_log();
+  const LeaderEpoch epoch(partition->leader_epoch());
+  const int32_t leader = partition->leader_id();
+  std::string problem;
+  runtime::Scope scope;
+  if (const auto source = co_await PeerReplica::connect(shard_, scope, leader)) {
+    if (const auto read = co_await verify_source(key, *source, *log); !read) problem = read.error().message;
+    source->close();
+  } else {
+    problem = source.error().message;
+  }
+  co_await scope.join();
+  if (!problem.empty()) co_return fmt::format("node {}: {}", leader, problem);
+  if (!may_truncate(key) || partition->is_leader() || !log->corruption().needs_truncation()) co_return std::string();
+  if (const auto truncated = co_await log->truncate_corruption(epoch); !truncated) co_return truncated.error().message;
+  log_warning("{}-{}: truncated the corrupt log to offset {}; fetching from node {}", log->topic(), log->partition(),
+              log->log_end_offset(), leader);
+  co_return std::string();
+}
+
+task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition) {
+  const std::shared_ptr<storage::Log> log = partition->shared_log();
+  std::string problems;
+  bool is_leader_corrupt = false;
+  std::optional<Offset>
+      unrepairable_offset;  // where the leader's records cannot be spliced in, or belong to an open transaction
+  for (const int32_t broker : sources(key)) {
+    std::string problem;
+    runtime::Scope scope;
+    if (const auto source = co_await PeerReplica::connect(shard_, scope, broker)) {
+      ErrorCode fetch_error = ErrorCode::none;
+      const auto read = [&](Offset from) -> task<log_result<ReplicaRecords>> {
+        auto records = co_await fetch(key, *source, from);
+        if (!records) fetch_error = records.error().code;
+        co_return records;
+      };
+      const auto outcome = co_await storage::repair_log(
+          *log, {.read = read, .should_stop = [this, key] { return stopping_ || cleaner_.of(shard_).must_stop(key); }});
+      source->close();
+      if (outcome)
+        report_repair(*log, broker, *outcome);
+      else
+        problem = outcome.error().message;
+      if (!outcome && broker == partition->leader_id() && log->has_corruption()) {
+        const ErrorCode error = outcome.error().code;
+        is_leader_corrupt = fetch_error == ErrorCode::corrupt_message;
+        if (fetch_error == ErrorCode::none &&
+            (error == ErrorCode::corrupt_message || error == ErrorCode::record_list_too_large ||
+             error == ErrorCode::offset_not_available))
+          unrepairable_offset = log->quarantined().front().first_offset;
+      }
+    } else {
+      problem = source.error().message;
+    }
+    co_await scope.join();
+    if (problem.empty()) {
+      partition->set_beyond_repair(false);
+      co_return std::string();
+    }
+    problems += fmt::format("{}node {}: {}", problems.empty() ? "" : "; ", broker, problem);
+  }
+  partition->set_beyond_repair(is_leader_corrupt ||
+                               (partition->is_leader() && partition->leader_state()->isr_size() == 1));
+  if (unrepairable_offset)
+    log->record_corruption({.from = *unrepairable_offset}, "quarantined records cannot be repaired in place");
+  co_return problems;
+}
+
+void ShardRepairer::report_repair(const storage::Log& log, int32_t source, const storage::RepairOutcome& outcome) {
+  counters_.repaired->add(outcome.repaired.size());
+  counters_.bytes->add(outcome.bytes_copied);
+  for (const storage::QuarantinedRange& range : outcome.repaired)
+    log_info("{}-{}: repaired offsets {} to {} with records from node {}{}", log.topic(), log.partition(),
+             range.first_offset, range.end_offset - 1, source,
+             outcome.was_replaced ? ", from which all older records of this compacted log were copied" : "");
+}
+
+task<log_result<ReplicaRecords>> ShardRepairer::fetch(PartitionKey key, PeerReplica source, Offset from) {
+  const auto found = shard_.partitions.find(key);
+  if (found == shard_.partitions.end())
+    co_return fail(storage::Error(ErrorCode::unknown_topic_or_partition, "the partition was deleted"));
+  const std::shared_ptr<Partition> partition = found->second;
+  MOLDAU_CO_TRY(const PeerReplica::FetchResult response, co_await source.fetch(*partition, {.from = from}));
+  const auto& data = response.data();
+  ReplicaRecords records{.batches = {}, .aborted = {}, .end = Offset(data.last_stable_offset)};
+  records.batches.assign(data.records.bytes.begin(), data.records.bytes.end());
+  if (data.aborted_transactions)
+    for (const auto& aborted : *data.aborted_transactions)
+      records.aborted.push_back({ProducerId(aborted.producer_id), Offset(aborted.first_offset)});
+  co_return records;
+}
+
+}  // namespace moldau::replicas

@@ -1,0 +1,124 @@
+#include "replicas/maintenance/shard_scrubber.h"
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "replicas/partition.h"
+#include "replicas/replicas.h"
+#include "storage/segment/segment_verification.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+
+static constexpr uint32_t block_bytes = 256 * 1024;
+
+ShardScrubber::ShardScrubber(ReplicaShard& shard, IoThrottle& throttle)
+    : shard_(shard),
+      throttle_(throttle),
+      last_pass_ms_(shard.replicas.wall_clock_ms()),
+      bytes_(&shard.metrics.counter("moldau_scrub_verified_bytes_total", "Bytes that the scrubber has verified.")),
+      segments_(
+          &shard.metrics.counter("moldau_scrub_verified_segments_total", "Segments that the scrubber has verified.")) {}
+
+void ShardScrubber::start() { work_.spawn(run()); }
+
+task<void> ShardScrubber::stop() {
+  stopping_ = true;
+  changed_.notify_all();
+  co_await work_.join();
+}
+
+void ShardScrubber::apply_settings(ScrubSettings settings) {
+  settings_ = settings;
+  changed_.notify_all();
+}
+
+task<void> ShardScrubber::run() {
+  const auto is_enabled = [this] { return !stopping_ && settings_.bytes_per_second > 0; };
+  while (!stopping_) {
+    if (!is_enabled()) {
+      (void)co_await changed_.wait();
+      continue;
+    }
+    const int64_t start_us = shard_.shard.now_us();
+    if (!co_await pass()) continue;
+    last_pass_ms_ = shard_.replicas.wall_clock_ms();
+    while (is_enabled()) {
+      const int64_t due_us = start_us + std::clamp<int64_t>(settings_.interval_ms, 1000, INT64_MAX / 4000) * 1000;
+      if (shard_.shard.now_us() >= due_us) break;
+      (void)co_await changed_.wait_until(due_us);
+    }
+  }
+}
+
+task<bool> ShardScrubber::pass() {
+  struct Cursor {
+    PartitionKey key;
+    Offset after = no_offset;
+  };
+  std::vector<Cursor> cursors;
+  for (const auto& [key, partition] : shard_.partitions) cursors.push_back({key});
+  if (cursors.empty()) co_return true;
+  const auto first = static_cast<uint64_t>(shard_.replicas.wall_clock_ms()) % cursors.size();
+  std::ranges::rotate(cursors, cursors.begin() + static_cast<ptrdiff_t>(first));
+  while (!cursors.empty()) {
+    std::vector<Cursor> remaining;
+    for (const Cursor& cursor : cursors) {
+      const auto reached = co_await scrub_next(cursor.key, cursor.after);
+      if (stopping_ || settings_.bytes_per_second <= 0) co_return false;
+      if (reached) remaining.push_back({cursor.key, *reached});
+      co_await runtime::yield();
+    }
+    cursors = std::move(remaining);
+  }
+  co_return true;
+}
+
+task<std::optional<Offset>> ShardScrubber::scrub_next(PartitionKey key, Offset after) {
+  const Partition* partition = shard_.find(key.topic_id, key.partition);
+  if (partition == nullptr) co_return std::nullopt;
+  const std::shared_ptr<storage::Log> log = partition->shared_log();
+  if (log->is_offline()) co_return std::nullopt;
+  const auto segments = log->segments_between(std::max(after + 1, Offset(0)), log->log_end_offset());
+  const auto next = std::ranges::find_if(
+      segments, [after](const storage::SegmentPtr& segment) { return segment->base_offset() > after; });
+  if (next == segments.end()) co_return std::nullopt;
+  const storage::SegmentPtr segment = *next;
+  storage::SegmentVerificationOptions options;
+  options.block_bytes = block_bytes;
+  options.drops_page_cache = true;
+  options.should_stop = [this] { return must_stop(); };
+  options.throttle = [this](uint64_t bytes) { return wait_for_throttle(bytes); };
+  current_ = key;
+  const auto verified = co_await log->verify_segment(segment, options);
+  const bool was_released = release_requested_;
+  current_.reset();
+  release_requested_ = false;
+  changed_.notify_all();
+  if (was_released) co_return std::nullopt;
+  if (!verified) {
+    log_error("cannot verify the segment of {}-{} at offset {}: {}", log->topic(), log->partition(),
+              segment->base_offset(), verified.error().message);
+  } else if (*verified) {
+    bytes_->add(segment->size_bytes());
+    segments_->add();
+  }
+  co_return segment->base_offset();
+}
+
+task<void> ShardScrubber::wait_for_throttle(uint64_t bytes) {
+  const IoThrottle::Delay delay = throttle_.delay_for(bytes, shard_.shard.now_us());
+  while (!must_stop() && !throttle_.has_elapsed(delay, shard_.shard.now_us()))
+    (void)co_await changed_.wait_until(delay.until_us);
+}
+
+task<void> ShardScrubber::release(PartitionKey key) {
+  while (current_ && *current_ == key) {
+    release_requested_ = true;
+    changed_.notify_all();
+    (void)co_await changed_.wait();
+  }
+}
+
+}  // namespace moldau::replicas

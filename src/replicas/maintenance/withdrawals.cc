@@ -1,0 +1,214 @@
+#include "replicas/maintenance/withdrawals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/mutant.h"
+#include "replicas/directories/directory_set.h"
+#include "replicas/partition.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+
+bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition) {
+  if (partition.replicas.size() == 1 || MOLDAU_MUTANT("damaged-replica-stays-eligible")) return false;
+  const bool is_eligible_or_withdrawn = partition.is_eligible(broker) || partition.is_lost(broker);
+  // Only an unclean election may accept the loss of committed records.
+  if (condition.is_incomplete && is_eligible_or_withdrawn) return true;
+  // Otherwise a corrupt leader is better than no leader.
+  const bool has_successor = std::ranges::any_of(
+      partition.leader == broker ? partition.isr : partition.replicas,
+      [&](int32_t other) { return other != broker && partition.is_eligible(other) && !partition.is_lost(other); });
+  return has_successor && (condition.needs_truncation || (condition.has_quarantine && is_eligible_or_withdrawn));
+}
+
+namespace {
+
+constexpr int64_t health_check_interval_ms = 1000;
+constexpr int64_t stall_threshold_ms = 10'000;
+constexpr size_t max_listed_problems = 10;  // per shard
+
+std::string describe_corruption(const Partition& partition, const storage::Log& log,
+                                const metadata::Partition& registration) {
+  const std::string name = fmt::format("replica {}-{}", partition.topic(), partition.index());
+  const std::vector<storage::QuarantinedRange> ranges = log.quarantined();
+  const std::string reason =
+      log.corruption().is_corrupt() || ranges.empty()
+          ? log.corruption_reason()
+          : fmt::format("offsets {} to {} are quarantined", ranges.front().first_offset, ranges.front().end_offset - 1);
+  if (registration.leader == metadata::no_leader)
+    return fmt::format(
+        "{} is corrupt ({}) and is waiting for a leader: start the brokers that host its other replicas, or accept the "
+        "data loss with moldau cluster elect --unclean",
+        name, reason);
+  if ((partition.is_leader() && registration.isr.size() == 1) || partition.is_beyond_repair())
+    return fmt::format(
+        "{} is corrupt ({}), and no other in-sync replica has the records: start the brokers that host its other "
+        "replicas, or see moldau log salvage",
+        name, reason);
+  return fmt::format("{} is corrupt ({}) and is being repaired from another replica", name, reason);
+}
+
+// One health check of a shard's replicas.
+class HealthCheck {
+ public:
+  explicit HealthCheck(ReplicaShard& shard) : shard_(shard), self_(shard.replicas.config.node_id.value()) {
+    for (const auto& [key, partition] : shard.partitions) check(key, *partition);
+    for (const auto& [key, is_disk_full] : shard.unopened) check_unopened(key);
+  }
+
+  std::vector<std::pair<PartitionKey, Uuid>> assignments;
+  std::vector<std::string> corrupt;
+  std::vector<std::string> stalled;
+  bool has_corruption = false;
+  bool has_reinstated = false;  // some assignment reinstates a withdrawn replica
+
+ private:
+  [[nodiscard]] const metadata::Partition* find(PartitionKey key) const {
+    const metadata::Topic* topic = shard_.image->find_topic(key.topic_id);
+    const metadata::Partition* registration = topic == nullptr ? nullptr : topic->find(key.partition);
+    return registration != nullptr && registration->has_replica(self_) ? registration : nullptr;
+  }
+
+  void check(PartitionKey key, Partition& partition) {
+    storage::Log& log = partition.log();
+    if (const auto& stall = partition.stall(); stall && shard_.shard.now_ms() - stall->since_ms >= stall_threshold_ms)
+      stalled.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
+                                    partition.index(), partition.leader_id(), stall->reason));
+    const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
+    has_corruption = has_corruption || is_corrupt;
+    if ((partition.has_directory() && !is_corrupt) || log.is_offline()) return;
+    const metadata::Partition* registration = find(key);
+    if (registration == nullptr || registration->leader_epoch != partition.leader_epoch())
+      return;  // update in progress
+    if (registration->replicas.size() == 1) log.accept_data_loss();
+    if (log.corruption().is_corrupt() || log.has_corruption())
+      corrupt.push_back(describe_corruption(partition, log, *registration));
+    const bool should_withdraw =
+        must_withdraw(*registration, self_,
+                      {.is_incomplete = log.corruption().is_incomplete,
+                       .needs_truncation = log.corruption().needs_truncation(),
+                       .has_quarantine = log.has_corruption() && !partition.is_beyond_repair()});
+    MOLDAU_ASSERT_MSG(should_withdraw || !registration->is_lost(self_) || !log.corruption().is_incomplete,
+                      "only a complete replica may be reinstated");
+    if (should_withdraw || !partition.has_directory())
+      assign(key, *registration,
+             should_withdraw ? metadata::lost_directory : shard_.replicas.directories->find(log.log_dir())->id);
+  }
+
+  void check_unopened(PartitionKey key) {
+    const metadata::Partition* registration = find(key);
+    if (registration == nullptr) return;
+    corrupt.push_back(
+        fmt::format("replica {}-{} is offline, because its log cannot be opened: see the server log for how to fix it",
+                    shard_.image->find_topic(key.topic_id)->name, key.partition));
+    // Keep an assignment to an offline directory: it already prevents election, and it records where the log is.
+    const Uuid assigned = registration->directory_of(self_);
+    const LogDir* directory = shard_.replicas.directories->find(assigned);
+    const bool is_online = directory != nullptr ? !directory->is_offline() : assigned.is_reserved_directory();
+    if (is_online && must_withdraw(*registration, self_, {.is_incomplete = true}))
+      assign(key, *registration, metadata::lost_directory);
+  }
+
+  void assign(PartitionKey key, const metadata::Partition& registration, Uuid directory) {
+    if (!shard_.image->metadata_version().has_directory_assignment() || registration.directory_of(self_) == directory)
+      return;
+    assignments.emplace_back(key, directory);
+    const std::string& topic = shard_.image->find_topic(key.topic_id)->name;
+    if (directory == metadata::lost_directory) {
+      log_warning("{}-{}: withdrawing this replica from the ISR and from elections until it is repaired", topic,
+                  key.partition);
+    } else if (registration.is_lost(self_)) {
+      log_info("{}-{}: this replica may join the ISR again", topic, key.partition);
+      has_reinstated = true;
+    }
+  }
+
+  ReplicaShard& shard_;
+  int32_t self_;
+};
+
+}  // namespace
+
+struct Withdrawals::ShardState {
+  explicit ShardState(ReplicaShard& owner)
+      : shard(owner),
+        corrupt(owner.metrics.gauge("moldau_damaged_replicas",
+                                    "Replicas on this broker that are corrupt or cannot be opened.")),
+        stalled(owner.metrics.gauge("moldau_stalled_replicas",
+                                    "Followers on this broker that have not been able to replicate for ten seconds.")) {
+  }
+
+  ReplicaShard& shard;
+  Gauge& corrupt;
+  Gauge& stalled;
+  std::string logged_stall;
+  std::atomic<std::shared_ptr<const std::vector<std::string>>> problems;
+  runtime::PeriodicWork work;
+};
+
+Withdrawals::Withdrawals(Replicas& replicas, DirectoryAssignments& assignments)
+    : replicas_(replicas),
+      assignments_(assignments),
+      shards_(replicas.environment.shards(),
+              [&](const runtime::Shard& shard) { return std::make_unique<ShardState>(replicas.shards.of(shard)); }) {}
+
+Withdrawals::~Withdrawals() = default;
+
+task<void> Withdrawals::check_replicas(ShardState& state) {
+  HealthCheck found(state.shard);
+  if (found.has_corruption) state.shard.corruption_found.notify_all();
+  state.corrupt.set(static_cast<int64_t>(found.corrupt.size()));
+  state.stalled.set(static_cast<int64_t>(found.stalled.size()));
+  const std::string stall = found.stalled.empty() ? "" : found.stalled.front();
+  if (std::exchange(state.logged_stall, stall) != stall && !stall.empty()) log_error("{}", stall);
+
+  std::vector<std::string> problems = std::move(found.corrupt);
+  problems.insert(problems.end(), found.stalled.begin(), found.stalled.end());
+  if (const size_t count = problems.size(); count > max_listed_problems) {
+    problems.resize(max_listed_problems);
+    problems.push_back(fmt::format("{} more replicas are corrupt or cannot catch up", count - max_listed_problems));
+  }
+  state.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
+
+  if (found.assignments.empty()) co_return;
+  // Write the seal first. A reinstated replica may become the last eligible one, and after a crash a stale seal would
+  // keep it from becoming leader.
+  if (found.has_reinstated && !MOLDAU_MUTANT("replica-returns-before-its-seal"))
+    co_await runtime::call_on(replicas_.first_shard().shard, [this] { return replicas_.directories->seal(replicas_); });
+  co_await runtime::call_on(replicas_.first_shard().shard, [this, &found] {
+    for (const auto& [key, directory] : found.assignments) assignments_.enqueue(key, directory);
+    return runtime::ready();
+  });
+}
+
+task<bool> Withdrawals::report() {
+  co_await shards_.on_all([this](ShardState& state) { return check_replicas(state); });
+  while (assignments_.has_queued())
+    if (!co_await assignments_.send()) co_return false;
+  co_return true;
+}
+
+task<void> Withdrawals::start() {
+  return shards_.on_all([this](ShardState& state) {
+    state.work.every(health_check_interval_ms, [this, &state] { return check_replicas(state); });
+  });
+}
+
+task<void> Withdrawals::stop() {
+  return shards_.on_all([](ShardState& state) { return state.work.stop(); });
+}
+
+std::vector<std::string> Withdrawals::problems() const {
+  std::vector<std::string> all;
+  for (const auto& state : shards_)
+    if (const auto found = state->problems.load()) all.insert(all.end(), found->begin(), found->end());
+  return all;
+}
+
+}  // namespace moldau::replicas

@@ -1,0 +1,57 @@
+// Withdrawals: keeps a corrupt replica out of the ISR and out of leader elections until it is repaired.
+//
+// The broker assigns the replica to the LOST directory (KIP-858). The controller, Moldau's or Apache Kafka's, then
+// removes it from the ISR and does not elect it. The assignment is stored in the metadata, so it survives broker
+// restarts. Once the replica is intact again, its real directory is reassigned. The ShardRepairer and the
+// ReplicaFetcher do the repair.
+//
+// Owned by the node. Each shard checks its own replicas once a second. See docs/internals/corruption.md.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "metadata/image.h"
+#include "replicas/directories/directory_assignments.h"
+#include "replicas/replicas.h"
+#include "runtime/per_shard.h"
+#include "runtime/periodic_work.h"
+
+namespace moldau::replicas {
+
+struct ReplicaCondition {
+  bool is_incomplete = false;     // committed records are missing from the tail, or the whole log is
+  bool needs_truncation = false;  // must be truncated and replicated again
+  bool has_quarantine = false;    // has quarantined records that another replica may supply
+};
+
+// Whether the replica on `broker` should be withdrawn.
+[[nodiscard]] bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition);
+
+class Withdrawals {
+ public:
+  Withdrawals(Replicas& replicas, DirectoryAssignments& assignments);
+  ~Withdrawals();
+
+  // Reports all known corruption to the controller. Await this before the broker is unfenced. Returns false if the
+  // controller was unreachable. On shard 0, like start() and stop().
+  [[nodiscard]] runtime::task<bool> report();
+  [[nodiscard]] runtime::task<void> start();
+  [[nodiscard]] runtime::task<void> stop();
+
+  // One actionable message for each corrupt or stalled replica. Thread-safe.
+  [[nodiscard]] std::vector<std::string> problems() const;
+
+ private:
+  struct ShardState;
+
+  [[nodiscard]] runtime::task<void> check_replicas(ShardState& state);
+
+  Replicas& replicas_;
+  DirectoryAssignments& assignments_;
+  runtime::PerShard<ShardState> shards_;
+};
+
+}  // namespace moldau::replicas

@@ -1,0 +1,179 @@
+#include "storage/directory/future_log.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "storage/partition_directory.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using runtime::task;
+
+namespace {
+
+constexpr uint32_t copy_bytes = 1 << 20;
+constexpr uint64_t last_copy_max_bytes = 4 << 20;  // while appends are blocked
+
+// The start offset for a full copy: the base offset of the first batch, which may be below the log start offset.
+task<log_result<Offset>> first_offset_of(Log& current) {
+  const Offset start = current.log_start_offset();
+  MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(start, 1, true, ReadIsolation::log_end));
+  co_return read.file ? std::min(read.first_batch_offset, start) : start;
+}
+
+task<log_result<>> reset_future_log(Log& current, Log& future) {
+  MOLDAU_CO_TRY(const Offset first, co_await first_offset_of(current));
+  if (future.log_start_offset() == first && future.log_end_offset() == first) co_return log_result<>{};
+  co_return co_await future.truncate_fully_and_start_at(first);
+}
+
+// Advances the future log's high watermark and log start offset to those of the current log, as far as records have
+// been copied, and deletes the segments below the log start offset.
+task<log_result<>> sync_offsets(Log& current, Log& future) {
+  future.update_high_watermark(current.high_watermark());
+  const Offset start = std::min(current.log_start_offset(), future.high_watermark());
+  if (start <= future.log_start_offset()) co_return log_result<>{};
+  MOLDAU_CO_CHECK(co_await future.delete_records_before(start));
+  MOLDAU_CO_CHECK(co_await future.delete_old_segments());
+  co_return log_result<>{};
+}
+
+}  // namespace
+
+LogConfig future_log_config(LogConfig config) {
+  config.has_delete_policy = false;  // segments below the log start offset are still deleted
+  config.flush_messages = INT64_MAX;
+  config.flush_ms = INT64_MAX;
+  return config;
+}
+
+bool contains_all_of(const Log& log, const Log& other) {
+  if (log.log_end_offset() < other.log_end_offset()) return false;
+  const auto epoch = other.latest_epoch();
+  if (!epoch) return true;
+  const auto end = log.end_offset_for_epoch(*epoch);
+  return end && end->epoch == *epoch && end->end_offset >= other.log_end_offset();
+}
+
+LogChoice choose_log(const Log& first, const Log& second, bool prefer_second) {
+  const bool first_contains_all = contains_all_of(first, second);
+  const bool second_contains_all = contains_all_of(second, first);
+  const bool is_decided = first_contains_all || second_contains_all;
+  LogChoice choice;
+  choice.use_second = is_decided ? second_contains_all && (!first_contains_all || prefer_second)
+                                 : second.latest_epoch() > first.latest_epoch();
+  // All records may have been deleted before the move. If a crash undid that deletion, the old log has its records
+  // again while the future log is empty.
+  const Log& discarded = choice.use_second ? first : second;
+  choice.loses_records = !is_decided && discarded.log_start_offset() < discarded.log_end_offset();
+  return choice;
+}
+
+task<log_result<>> align_future(Log& current, Log& future) {
+  while (!contains_all_of(current, future)) {
+    const auto epoch = future.latest_epoch();
+    const auto common = epoch ? current.end_offset_for_epoch(*epoch) : std::nullopt;
+    if (!common || common->end_offset <= future.log_start_offset())
+      co_return co_await reset_future_log(current, future);
+    const auto future_epoch_end = future.end_offset_for_epoch(common->epoch);
+    const Offset to =
+        future_epoch_end ? std::min(future_epoch_end->end_offset, common->end_offset) : common->end_offset;
+    MOLDAU_CO_TRY(const bool is_truncated, co_await future.truncate_to(to));
+    if (!is_truncated) co_return co_await reset_future_log(current, future);
+  }
+  // Nothing has been copied yet, or the current log has since deleted all copied records.
+  if (future.log_start_offset() == future.log_end_offset() || future.log_end_offset() < current.log_start_offset())
+    co_return co_await reset_future_log(current, future);
+  co_return log_result<>{};
+}
+
+task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t max_bytes, Bytes& buffer) {
+  if (future.log_end_offset() < current.log_start_offset()) MOLDAU_CO_CHECK(co_await reset_future_log(current, future));
+  // The future log may start below the log start offset, with the batch that contains that offset.
+  const Offset from = std::max(future.log_end_offset(), current.log_start_offset());
+  const uint32_t limit = std::min(max_bytes, future.config().segment_bytes);
+  MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(from, limit, true, ReadIsolation::log_end));
+  if (!read.file || read.size_bytes == 0) {
+    MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
+    co_return uint64_t{0};
+  }
+  buffer.resize(read.size_bytes);
+  const auto bytes_read = co_await read.file->read_at(read.position, buffer);
+  if (!bytes_read) {
+    current.health()->handle_error(Error(bytes_read.error()));
+    co_return fail(Error(bytes_read.error()));
+  }
+  buffer.resize(*bytes_read);
+  // A future log must not use the reserved disk space either.
+  if (!future.health()->try_reserve_space(static_cast<int64_t>(buffer.size())))
+    co_return fail(future.health()->full_error());
+  if (buffer.size() > future.config().segment_bytes) {  // written when segment.bytes was larger
+    LogConfig config = future.config();
+    config.segment_bytes = static_cast<uint32_t>(buffer.size());
+    future.update_config(config);
+  }
+  MOLDAU_CO_TRY(const AppendInfo info, co_await future.append_as_follower(buffer, LeaderEpoch(INT32_MAX)));
+  if (future.log_end_offset() <= from || future.log_end_offset() != info.last_offset + 1)
+    co_return fail(Error(ErrorCode::corrupt_message,
+                         fmt::format("{} has no complete batch at or after offset {}", current.directory(), from)));
+  MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
+  co_return uint64_t{info.size_bytes};
+}
+
+task<log_result<bool>> promote_future(Log& current, Log& future, const std::function<void()>& swap) {
+  // Flush most of the data before blocking appends.
+  MOLDAU_CO_CHECK(co_await future.flush());
+  const auto held = co_await current.block_writes();
+  if (current.is_closed()) co_return false;
+  Bytes buffer;
+  uint64_t copied_bytes = 0;
+  while (future.log_end_offset() < current.log_end_offset() && !MOLDAU_MUTANT("future-replica-promoted-early")) {
+    if (copied_bytes > last_copy_max_bytes) co_return false;
+    MOLDAU_CO_TRY(const uint64_t bytes, co_await copy_to_future(current, future, copy_bytes, buffer));
+    copied_bytes += bytes;
+    // The current log was truncated mid-batch, so there is a gap between its last record and its log end offset.
+    if (bytes == 0) MOLDAU_CO_CHECK(co_await future.advance_end_offset(current.log_end_offset()));
+  }
+  MOLDAU_CO_CHECK(co_await sync_offsets(current, future));
+  if (!MOLDAU_MUTANT("future-replica-without-producers")) MOLDAU_CO_CHECK(co_await future.copy_producer_state(current));
+  if (!MOLDAU_MUTANT("future-replica-unflushed")) MOLDAU_CO_CHECK(co_await future.flush());
+  MOLDAU_CO_CHECK(co_await future.rename_directory(partition_directory_name(current.topic(), current.partition())));
+  if (!MOLDAU_MUTANT("future-replica-name-unsynced")) MOLDAU_CO_CHECK(co_await future.sync_parent_directory());
+  future.update_config(current.config());
+  if (!MOLDAU_MUTANT("move-voids-verifications")) future.adopt_verifications(current);
+  current.close_for_writes();
+  swap();
+  co_return true;
+}
+
+// --- Log member functions for directory moves ---
+
+task<log_result<>> Log::copy_producer_state(const Log& current) {
+  const Locked held(*this, co_await mutex_.lock());
+  auto outcome = co_await state_.producers.copy_from(held, current.producers(), end_.offset);
+  state_.corruption = current.corruption();
+  state_.corruption_reason = current.corruption_reason();
+  caught_up_ = current.caught_up_;
+  set_persist_end_offset(current.persist_end_offset_);
+  update_first_unstable();
+  if (!outcome) co_return fail(handle_error(std::move(outcome.error())));
+  co_return log_result<>{};
+}
+
+task<log_result<>> Log::advance_end_offset(Offset offset) {
+  const Locked held(*this, co_await mutex_.lock());
+  if (offset <= end_.offset) co_return log_result<>{};
+  if (auto rolled = co_await roll(held, offset); !rolled) co_return fail(handle_error(std::move(rolled.error())));
+  set_end(offset);
+  co_return log_result<>{};
+}
+
+task<log_result<>> Log::sync_parent_directory() {
+  auto synced =
+      co_await files().sync_directory(state_.options.directory.substr(0, state_.options.directory.rfind('/')));
+  if (!synced) co_return fail(handle_error(Error(synced.error())));
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

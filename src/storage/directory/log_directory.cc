@@ -1,0 +1,359 @@
+#include "storage/directory/log_directory.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/parse.hpp>
+#include <cerrno>
+
+#include "base/log.h"
+#include "base/mutant.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using runtime::task;
+
+namespace {
+
+constexpr std::string_view lock_file = ".lock";
+constexpr std::string_view clean_shutdown_file = ".kafka_cleanshutdown";
+constexpr std::string_view metadata_topic = "__cluster_metadata";
+constexpr uint64_t max_reserved_bytes = 64 * 1024 * 1024;
+constexpr std::string_view remote_index_cache = "remote-log-index-cache";
+
+// The number after "brokerEpoch" in {"version":0,"brokerEpoch":19}. Older Kafka leaves an empty file.
+std::optional<int64_t> parse_broker_epoch(std::string_view text) {
+  boost::system::error_code error;
+  const boost::json::value marker = boost::json::parse(text, error);
+  const boost::json::value* epoch = error ? nullptr : marker.find_pointer("/brokerEpoch", error);
+  if (epoch == nullptr || !epoch->is_int64() || epoch->get_int64() < 0) return std::nullopt;
+  return epoch->get_int64();
+}
+
+}  // namespace
+
+LogDirectory::LogDirectory(runtime::Environment& environment, std::string path)
+    : environment_(environment), health_(std::make_shared<DirectoryHealth>(std::move(path))) {}
+
+task<log_result<std::unique_ptr<LogDirectory>>> LogDirectory::open(runtime::Environment& environment,
+                                                                   std::string path) {
+  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  std::unique_ptr<LogDirectory> directory(new LogDirectory(environment, std::move(path)));
+  MOLDAU_CO_CHECK(co_await directory->load());
+  co_return directory;
+}
+
+task<log_result<>> LogDirectory::load() {
+  runtime::FileSystem& files = environment_.files();
+  MOLDAU_CO_CHECK(co_await runtime::make_directories(files, path()));
+  auto locked = co_await files.lock(fmt::format("{}/{}", path(), lock_file));
+  if (!locked && locked.error().error_number == EWOULDBLOCK)
+    co_return fail(Error(
+        ErrorCode::kafka_storage_error,
+        fmt::format("{} is in use by another process, which holds {}/{}: stop that process or use another directory",
+                    path(), path(), lock_file)));
+  if (!locked) co_return fail(Error(locked.error()));
+  lock_ = std::move(*locked);
+
+  MOLDAU_CO_TRY(const std::vector<runtime::DirectoryEntry> entries, co_await files.list(path()));
+  was_empty_ = true;
+  for (const runtime::DirectoryEntry& entry : entries) {
+    if (entry.name != lock_file) was_empty_ = false;
+    if (!entry.is_directory || entry.name == remote_index_cache) continue;
+    auto partition = parse_partition_directory(entry.name);
+    if (!partition) {
+      log_warning("ignoring {}/{}, which is not a partition directory (Apache Kafka would fail to start with it)",
+                  path(), entry.name);
+      continue;
+    }
+    if (partition->topic != metadata_topic) found_.push_back({entry.name, std::move(*partition)});
+  }
+  MOLDAU_CO_TRY(recovery_points_, co_await read(recovery_point_file));
+  MOLDAU_CO_TRY(log_starts_, co_await read(log_start_file));
+  MOLDAU_CO_TRY(high_watermarks_, co_await read(high_watermark_file));
+  MOLDAU_CO_TRY(cleaner_offsets_, co_await read(cleaner_file));
+  MOLDAU_CO_TRY(last_run_, co_await read_run_file(environment_, path()));
+  MOLDAU_CO_CHECK(co_await read_marker());
+  co_return co_await read_seal();
+}
+
+task<log_result<>> LogDirectory::read_seal() {
+  const std::string name = fmt::format("{}/{}", path(), seal_file);
+  const auto text = co_await runtime::read_file(environment_.files(), name);
+  if (!text && text.error().error_number == ENOENT) co_return log_result<>{};
+  if (!text) co_return fail(Error(text.error()));
+  std::optional<DirectorySeal> seal = decode_seal(as_text(*text));
+  seal_state_ = seal ? SealState::current : SealState::corrupt;
+  if (seal)
+    seal_ = std::move(*seal);
+  else
+    log_error("{} is corrupt: using the checkpoints instead", name);
+  // The marker is stale: a clean shutdown finalizes the seal before writing it, and a marker from Apache Kafka would
+  // have a newer broker epoch.
+  if (seal && !seal_.is_final && previous_broker_epoch_.value_or(-1) <= seal_.broker_epoch) {
+    had_clean_shutdown_ = false;
+    previous_broker_epoch_.reset();
+  }
+  co_return log_result<>{};
+}
+
+// The seal is valid only if no other run, for example of Apache Kafka, has followed the run that wrote it.
+task<log_result<>> LogDirectory::renew_seal(int64_t previous_epoch) {
+  if (seal_state_ != SealState::current) co_return log_result<>{};
+  if (seal_.broker_epoch != previous_epoch || MOLDAU_MUTANT("seal-ignored")) {
+    seal_state_ = SealState::none;
+    // Keep the corruption flags: the other run may have crashed before this point, without repairing anything.
+    std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.corruption.is_corrupt(); });
+    for (SealEntry& entry : seal_.entries)
+      entry.log = {.log_start = entry.log.log_start, .corruption = entry.log.corruption};
+    seal_.broker_epoch = -1;
+    seal_.is_final = false;
+    co_return log_result<>{};
+  }
+  seal_.broker_epoch = broker_epoch_;
+  seal_.is_final = false;
+  auto written = co_await write_seal(seal_);
+  if (!written && written.error().is_transient()) co_return log_result<>{};
+  co_return written;
+}
+
+task<log_result<>> LogDirectory::write_seal(const DirectorySeal& seal) {
+  return write(seal_file, to_bytes(encode_seal(seal)));
+}
+
+bool LogDirectory::crashed_without_reboot(int64_t previous_epoch) const {
+  return !had_clean_shutdown_ && last_run_.is_same_boot && last_run_.broker_epoch == previous_epoch;
+}
+
+std::string_view LogDirectory::last_shutdown() const {
+  if (had_clean_shutdown_) return "clean";
+  if (last_run_.had_failed_flush) return "failed_flush";
+  return crashed_without_reboot_ ? "killed" : "unknown";
+}
+
+task<log_result<>> LogDirectory::remove_stale_run_file() {
+  if (!last_run_.is_different_boot) co_return log_result<>{};
+  MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests) {
+  broker_epoch_ = current_epoch;
+  crashed_without_reboot_ = crashed_without_reboot(previous_epoch);
+  co_await prepare_run_file();
+  MOLDAU_CO_CHECK(co_await renew_seal(previous_epoch));
+  if (trust_manifests && seal_state_ == SealState::none) seal_state_ = SealState::corrupt;
+  if (has_marker_) {
+    // The marker describes the previous shutdown. Remove it before writing to any log, or a crash would be mistaken for
+    // a clean shutdown.
+    if (MOLDAU_MUTANT("clean-shutdown-marker-kept")) co_return log_result<>{};
+    MOLDAU_CO_CHECK(co_await environment_.files().remove(fmt::format("{}/{}", path(), clean_shutdown_file)));
+  }
+  // Make a crashed process's renames durable, so that a later power loss cannot resurrect a log next to its
+  // replacement.
+  MOLDAU_CO_CHECK(co_await environment_.files().sync_directory(path()));
+  if (had_clean_shutdown_) co_return log_result<>{};
+  if (last_run_.had_failed_flush)
+    log_warning("{}: a flush failed in the last run; verifying and rewriting unflushed data", path());
+  else if (crashed_without_reboot_)
+    log_info("{}: unclean shutdown without a reboot; checking only the log tails", path());
+  else if (!was_empty_ && previous_epoch >= 0)  // not the first startup
+    log_info("{}: unclean shutdown; recovering unflushed log segments", path());
+  // If this startup crashes too, the page cache is still intact.
+  if (crashed_without_reboot_) MOLDAU_CO_CHECK(co_await write_run_file(environment_, path(), current_epoch));
+  co_return log_result<>{};
+}
+
+task<void> LogDirectory::prepare_run_file() {
+  if (const auto opened = co_await keep_run_file_open(environment_.files(), health_); !opened)
+    log_warning("{}: cannot open the run file that records log directory failures: {}", path(),
+                opened.error().message());
+}
+
+task<log_result<>> LogDirectory::mark_running() {
+  if (is_offline() || health_->needs_recovery()) co_return log_result<>{};
+  auto written = co_await write_run_file(environment_, path(), broker_epoch_);
+  if (written && is_offline())  // went offline during the write
+    written = co_await write_failed_flush(environment_.files(), path(), "while the logs were opened");
+  if (!written) co_return fail(Error(written.error()));
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogDirectory::read_marker() {
+  const std::string marker = fmt::format("{}/{}", path(), clean_shutdown_file);
+  const auto text = co_await runtime::read_file(environment_.files(), marker, 4096);
+  if (!text) {
+    if (text.error().error_number == ENOENT) co_return log_result<>{};
+    co_return fail(Error(text.error()));
+  }
+  has_marker_ = had_clean_shutdown_ = true;
+  previous_broker_epoch_ = parse_broker_epoch(as_text(*text));
+  co_return log_result<>{};
+}
+
+std::unique_ptr<LogDirectory> LogDirectory::offline(runtime::Environment& environment, std::string path,
+                                                    const std::string& reason) {
+  std::unique_ptr<LogDirectory> directory(new LogDirectory(environment, std::move(path)));
+  directory->health_->set_offline(reason);
+  return directory;
+}
+
+task<log_result<LogDirectory::Offsets>> LogDirectory::read(std::string_view file) {
+  Offsets offsets;
+  const std::string name = fmt::format("{}/{}", path(), file);
+  const auto text = co_await runtime::read_file(environment_.files(), name);
+  if (!text) {
+    if (text.error().error_number != ENOENT) co_return fail(Error(text.error()));
+    co_return offsets;
+  }
+  const auto entries = decode_partition_offsets(*text);
+  if (!entries) {
+    log_error("ignoring malformed checkpoint file {}: {}", name, entries.error());
+    co_return offsets;
+  }
+  for (const PartitionOffset& entry : *entries) offsets[{entry.topic, entry.partition}] = entry.offset;
+  co_return offsets;
+}
+
+Offset LogDirectory::find(const Offsets& offsets, const std::string& topic, int32_t partition) {
+  const auto found = offsets.find({topic, partition});
+  return found == offsets.end() || found->second.value() < 0 ? Offset(0) : found->second;
+}
+
+void LogDirectory::fill(LogOptions& options) const {
+  options.environment = &environment_;
+  options.health = health_;
+  options.directory = path() + "/" + partition_directory_name(options.topic, options.partition);
+  options.had_clean_shutdown = had_clean_shutdown_;
+  options.crashed_without_reboot = crashed_without_reboot_;
+  options.had_failed_flush = last_run_.had_failed_flush;
+  options.recovery_point = find(recovery_points_, options.topic, options.partition);
+  options.log_start_offset = find(log_starts_, options.topic, options.partition);
+  options.high_watermark = find(high_watermarks_, options.topic, options.partition);
+  if (seal_state_ == SealState::corrupt) options.seal.emplace();
+  const SealEntry* entry = seal_.find(options.topic, options.partition);
+  // A log that has never been opened successfully has no topic id.
+  const bool is_sealed = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
+  if (is_sealed && !MOLDAU_MUTANT("void-seal-forgets-damage")) options.seal = entry->log;
+  if (seal_state_ != SealState::current) return;
+  // Prefer the seal: checkpoints have no checksums and are never newer. A log without an entry was created after the
+  // seal.
+  options.seal = is_sealed ? entry->log : LogSeal{.active = {.base_offset = no_offset}};
+  options.recovery_point = options.seal->recovery_point;
+  options.log_start_offset = options.seal->log_start;
+  options.high_watermark = options.seal->high_watermark;
+}
+
+std::vector<PartitionOffset> LogDirectory::list(const Offsets& offsets) {
+  std::vector<PartitionOffset> entries;
+  entries.reserve(offsets.size());
+  for (const auto& [name, offset] : offsets) entries.push_back({name.first, name.second, offset});
+  return entries;
+}
+
+std::optional<Offset> LogDirectory::cleaner_offset(const std::string& topic, int32_t partition) const {
+  const auto found = cleaner_offsets_.find({topic, partition});
+  if (found == cleaner_offsets_.end()) return std::nullopt;
+  if (seal_state_ != SealState::current) return found->second;
+  // Dirty records mistaken for clean could leave old values that outlive their tombstones.
+  const SealEntry* entry = seal_.find(topic, partition);
+  return entry == nullptr ? std::nullopt : std::optional(std::min(found->second, entry->cleaner_offset));
+}
+
+LogDirectory::CheckpointedOffsets LogDirectory::checkpointed(const std::string& topic, int32_t partition) const {
+  const auto entry = [&](const Offsets& offsets) {
+    const auto found = offsets.find({topic, partition});
+    return found == offsets.end() ? std::nullopt : std::optional(found->second);
+  };
+  return {.recovery_point = entry(recovery_points_),
+          .log_start = entry(log_starts_),
+          .high_watermark = entry(high_watermarks_)};
+}
+
+task<log_result<>> LogDirectory::write(std::string_view file, Bytes contents) {
+  if (is_offline()) co_return fail(health_->offline_error());
+  auto written = co_await runtime::write_file_atomically(environment_.files(), fmt::format("{}/{}", path(), file),
+                                                         std::move(contents));
+  if (written) co_return log_result<>{};
+  Error error(written.error());
+  health_->handle_error(error);
+  health_->require_recovery();
+  co_return fail(std::move(error));
+}
+
+task<void> LogDirectory::update_free_space() {
+  const auto space = co_await environment_.files().space(path());
+  if (!space) co_return;
+  const auto reserved_bytes = static_cast<int64_t>(std::min(space->total_bytes / 100, max_reserved_bytes));
+  const bool had_free_space = health_->has_free_space();
+  health_->set_free_space(static_cast<int64_t>(std::min<uint64_t>(space->free_bytes, INT64_MAX)) - reserved_bytes);
+  if (had_free_space && !health_->has_free_space())
+    log_error(
+        "log directory {} is full: {} bytes are free, of which {} are reserved for the node; rejecting produce "
+        "requests",
+        path(), space->free_bytes, reserved_bytes);
+  else if (!had_free_space && health_->has_free_space())
+    log_info("log directory {} is no longer full: {} bytes are free", path(), space->free_bytes);
+}
+
+task<log_result<>> LogDirectory::write_recovery_points(std::vector<PartitionOffset> offsets) {
+  return write(recovery_point_file, encode_partition_offsets(offsets));
+}
+task<log_result<>> LogDirectory::write_log_starts(std::vector<PartitionOffset> offsets) {
+  return write(log_start_file, encode_partition_offsets(offsets));
+}
+task<log_result<>> LogDirectory::write_high_watermarks(std::vector<PartitionOffset> offsets) {
+  return write(high_watermark_file, encode_partition_offsets(offsets));
+}
+task<log_result<>> LogDirectory::write_cleaner_offsets(std::vector<PartitionOffset> offsets) {
+  return write(cleaner_file, encode_partition_offsets(offsets));
+}
+
+task<log_result<>> LogDirectory::sync_all() {
+  if (MOLDAU_MUTANT("closed-indexes-unsynced")) co_return log_result<>{};
+  MOLDAU_CO_TRY(const runtime::FilePtr file,
+                co_await environment_.files().open(fmt::format("{}/{}", path(), lock_file), runtime::OpenMode::create));
+  MOLDAU_CO_CHECK(co_await file->sync_file_system());
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogDirectory::mark_clean_shutdown(int64_t broker_epoch) {
+  if (health_->needs_recovery())
+    co_return fail(Error(ErrorCode::kafka_storage_error, path() + " needs log recovery because a write failed"));
+  // The marker also guarantees the index and snapshot writes made while closing the logs.
+  if (auto synced = co_await sync_all(); !synced) {
+    health_->handle_error(synced.error());
+    co_return fail(std::move(synced.error()));
+  }
+  // Remove the run file first: after a clean shutdown another program may write here, which would make it stale.
+  MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));
+  co_return co_await write(clean_shutdown_file,
+                           to_bytes(fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", broker_epoch)));
+}
+
+task<log_result<>> LogDirectory::renew_clean_shutdown(int64_t broker_epoch) {
+  if (!had_clean_shutdown_) co_return log_result<>{};
+  if (was_sealed() && !seal_.is_final) {
+    seal_.is_final = true;
+    MOLDAU_CO_CHECK(co_await write_seal(seal_));
+  }
+  co_return co_await mark_clean_shutdown(broker_epoch);
+}
+
+std::string LogDirectory::deletion_name(const std::string& topic, int32_t partition,
+                                        PartitionDirectoryKind kind) const {
+  const Uuid unique = runtime::random_uuid(environment_);
+  return partition_directory_name(topic, partition, kind,
+                                  fmt::format("{:016x}{:016x}", static_cast<uint64_t>(unique.most_significant),
+                                              static_cast<uint64_t>(unique.least_significant)));
+}
+
+task<log_result<>> LogDirectory::remove(std::string name) {
+  auto removed = co_await runtime::remove_tree(environment_.files(), path() + "/" + name);
+  if (removed || removed.error().error_number == ENOENT) co_return log_result<>{};
+  Error error(removed.error());
+  health_->handle_error(error);
+  co_return fail(std::move(error));
+}
+
+}  // namespace moldau::storage

@@ -1,0 +1,239 @@
+#include "storage/log/log.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/mutant.h"
+#include "storage/checkpoints.h"
+#include "storage/log/manifest.h"
+#include "storage/log/recovery/log_loader.h"
+#include "storage/partition_directory.h"
+
+namespace moldau::storage {
+
+using runtime::task;
+
+Log::Log(LogOptions options) : state_(std::move(options)) {}
+
+Log::~Log() = default;
+
+Log::Locked::~Locked() {
+  log_.check_offsets();
+  if (log_.observer_) log_.observer_();
+}
+
+// Readers take no lock, so these invariants must hold at every suspension point, not only when the mutex is free.
+void Log::check_offsets() const {
+  MOLDAU_ASSERT(log_start_offset() <= last_stable_offset());
+  MOLDAU_ASSERT(last_stable_offset() <= high_watermark());
+  MOLDAU_ASSERT(high_watermark() <= log_end_offset());
+  MOLDAU_ASSERT(recovery_point() <= durable_end_offset());
+  MOLDAU_ASSERT(durable_end_offset() <= log_end_offset());
+  MOLDAU_ASSERT(state_.segments.empty() || state_.segments.begin()->first <= log_start_offset());
+}
+
+task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport* report) {
+  if (options.health->is_offline()) co_return fail(options.health->offline_error());
+  std::unique_ptr<Log> log(new Log(std::move(options)));
+  LoadReport local_report;
+  auto opened = co_await log->load(report != nullptr ? *report : local_report);
+  if (opened) opened = co_await log->check_skimmed_batches();
+  if (!opened) {
+    log->state_.options.health->handle_error(opened.error());
+    co_await log->abandon();
+    co_return fail(std::move(opened.error()));
+  }
+  co_return log;
+}
+
+task<log_result<>> Log::load(LoadReport& report) {
+  const Held held = co_await mutex_.lock();
+  LogLoader loader(state_, report, held);
+  MOLDAU_CO_TRY(const Offset end, co_await loader.load());
+  set_end(end);
+  // A corrupt log may have different records at these offsets, so the checkpointed high watermark does not apply.
+  update_high_watermark(corruption().is_corrupt() ? Offset(0) : state_.options.high_watermark);
+  if (state_.options.seal && !corruption().is_corrupt()) caught_up_ = state_.options.seal->caught_up;
+  update_first_unstable();
+  check_offsets();
+  co_return log_result<>{};
+}
+
+uint64_t Log::size_bytes() const {
+  uint64_t sum = 0;
+  for (const auto& [base, segment] : state_.segments) sum += segment->size_bytes();
+  return sum;
+}
+
+std::vector<SegmentInfo> Log::segments() const {
+  std::vector<SegmentInfo> infos;
+  infos.reserve(state_.segments.size());
+  for (const auto& [base, segment] : state_.segments) infos.push_back({base, segment->size_bytes()});
+  return infos;
+}
+
+LogSeal Log::seal() const {
+  // Only compacted logs need the timestamp. Round it down, so that an idle node rarely has to rewrite its seal.
+  const int64_t step_ms = std::max<int64_t>(config().delete_retention_ms / 4, 3'600'000);
+  return {.recovery_point = recovery_point(),
+          .log_start = state_.log_start > state_.segments.begin()->first ? state_.log_start : Offset(0),
+          .high_watermark = high_watermark_.offset,
+          .committed_epoch = state_.epochs.epoch_of(high_watermark_.offset - 1).value_or(no_leader_epoch),
+          .epochs_crc = state_.epochs_crc(end_.offset),
+          .caught_up = config().is_compacted && caught_up_.at_ms >= 0
+                           ? LastCaughtUp{caught_up_.at_ms / step_ms * step_ms, caught_up_.delete_retention_ms}
+                           : LastCaughtUp{},
+          .snapshot = state_.producers.newest_snapshot(),
+          .corruption = state_.corruption,
+          .active = active().summary()};
+}
+
+bool Log::was_recently_caught_up() const {
+  return caught_up_.at_ms >= 0 &&
+         expiry_now_ms() - caught_up_.at_ms <= std::min(caught_up_.delete_retention_ms, config().delete_retention_ms);
+}
+
+void Log::set_persist_end_offset(bool enabled) {
+  const bool is_newly_enabled = enabled && !persist_end_offset_;
+  persist_end_offset_ = enabled;
+  // An ISR shrink commits records that were appended earlier, so persist the current end offset too.
+  if (is_newly_enabled && end_.offset > high_watermark_.offset && !is_closed_)
+    background_.spawn(persist_end_in_background());
+}
+
+task<> Log::persist_end_in_background() {
+  const Held held = co_await mutex_.lock();
+  if (!is_closed_ && !is_offline()) co_await state_.write_end_file(held, active().layout().end_offset);
+}
+
+// --- offsets ---
+
+void Log::set_high_watermark(OffsetMetadata to) {
+  MOLDAU_ASSERT(to.offset >= state_.log_start && to.offset <= end_.offset);
+  high_watermark_ = to;
+  state_.producers.on_high_watermark_updated(to.offset);
+  update_first_unstable();
+}
+
+Offset Log::update_high_watermark(Offset to) {
+  if (to >= end_.offset)
+    set_high_watermark(end_);
+  else
+    set_high_watermark({std::max(to, state_.log_start)});
+  return high_watermark_.offset;
+}
+
+void Log::update_first_unstable() {
+  std::optional<Offset> first = state_.producers.first_unstable_offset();
+  if (first) first = std::max(*first, state_.log_start);
+  if (first == first_unstable_) return;
+  first_unstable_ = first;
+  first_unstable_metadata_ = {first.value_or(Offset{0})};
+}
+
+Offset Log::last_stable_offset() const {
+  if (MOLDAU_MUTANT("last-stable-offset-minus-one") && high_watermark_.offset > state_.log_start)
+    return high_watermark_.offset - 1;
+  return first_unstable_ ? std::min(*first_unstable_, high_watermark_.offset) : high_watermark_.offset;
+}
+
+std::optional<LeaderEpoch> Log::latest_epoch() const {
+  const auto latest = state_.epochs.latest();
+  return latest ? std::optional(latest->epoch) : std::nullopt;
+}
+
+task<log_result<>> Log::assign_epoch_start(LeaderEpoch epoch, Offset start_offset) {
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
+  const Locked held(*this, co_await mutex_.lock());
+  if (state_.epochs.assign(epoch, start_offset)) state_.epochs_changed = true;
+  if (auto written = co_await state_.write_epochs(held); !written)
+    co_return fail(handle_error(std::move(written.error())));
+  co_return log_result<>{};
+}
+
+std::vector<ActiveProducer> Log::active_producers() const {
+  std::vector<ActiveProducer> active;
+  active.reserve(state_.producers.producer_count());
+  for (const auto& [id, entry] : state_.producers.producers())
+    active.push_back({id, entry.epoch, entry.last_sequence(), entry.last_timestamp_ms, entry.coordinator_epoch,
+                      entry.transaction_first_offset});
+  return active;
+}
+
+task<log_result<>> Log::take_producer_snapshot() {
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
+  const Locked held(*this, co_await mutex_.lock());
+  co_await record_aborts_in_manifest(state_, held);
+  auto written = co_await state_.producers.write_snapshot(held, true);
+  if (!written) co_return fail(handle_error(std::move(written.error())));
+  co_return log_result<>{};
+}
+
+task<log_result<>> Log::assign_topic_id(Uuid topic_id) {
+  std::optional<Uuid>& current_id = state_.options.topic_id;
+  if (current_id && *current_id != topic_id)
+    co_return fail(Error(protocol::ErrorCode::inconsistent_topic_id,
+                         fmt::format("{} belongs to topic id {}, not {}", directory(), *current_id, topic_id)));
+  if (current_id) co_return log_result<>{};
+  const Locked held(*this, co_await mutex_.lock());
+  const std::string path = fmt::format("{}/{}", directory(), partition_metadata_file);
+  auto written = co_await runtime::write_file_atomically(files(), path, encode_partition_metadata(topic_id));
+  if (!written) co_return fail(handle_error(Error(written.error())));
+  current_id = topic_id;
+  co_return log_result<>{};
+}
+
+// --- shutdown ---
+
+task<log_result<>> Log::close() {
+  co_await background_.join();
+  const Locked held(*this, co_await mutex_.lock());
+  if (is_closed_) co_return log_result<>{};
+  is_closed_ = true;
+  state_.end_file_handle.reset();
+  if (is_offline()) {
+    for (const auto& [base, segment] : state_.segments) segment->close_files();
+    co_return fail(state_.options.health->offline_error());
+  }
+  auto written = co_await write_shutdown_state(held);
+  if (written) co_return written;
+  state_.options.health->require_recovery();
+  for (const auto& [base, segment] : state_.segments) segment->close_files();
+  co_return fail(handle_error(std::move(written.error())));
+}
+
+task<log_result<>> Log::write_shutdown_state(const Held& held) {
+  const bool has_resolved_corruption = !state_.corruption_reason.empty() && !state_.corruption.needs_truncation();
+  if (state_.has_unlisted_aborts() || has_resolved_corruption) co_await state_.write_manifest(held);
+  MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(held, true));
+  for (const auto& [base, segment] : state_.segments) MOLDAU_CO_CHECK(co_await segment->close());
+  co_return log_result<>{};
+}
+
+task<> Log::abandon() {
+  co_await background_.join();
+  const Held held = co_await mutex_.lock();  // not Locked: the offsets are undefined if loading failed
+  is_closed_ = true;
+  state_.end_file_handle.reset();
+  for (const auto& [base, segment] : state_.segments) segment->close_files();
+}
+
+task<log_result<>> Log::rename_directory(std::string name) {
+  const Locked held(*this, co_await mutex_.lock());
+  std::string to = state_.options.directory.substr(0, state_.options.directory.rfind('/') + 1) + name;
+  for (const auto& [base, segment] : state_.segments) segment->close_files();
+  const auto kind = parse_partition_directory(name);
+  const DirectoryHealthPtr health = state_.options.health;
+  if (kind && (kind->kind == PartitionDirectoryKind::deleted || kind->kind == PartitionDirectoryKind::stray))
+    state_.options.health = DirectoryHealth::for_deleted_log(health->path());
+  if (auto renamed = co_await files().rename(state_.options.directory, to); !renamed) {
+    state_.options.health = health;
+    co_return fail(handle_error(Error(renamed.error())));
+  }
+  state_.options.directory = std::move(to);
+  for (LogState::DeletedFile& file : state_.deleted_files)
+    file.path = state_.options.directory + file.path.substr(file.path.rfind('/'));
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

@@ -1,0 +1,418 @@
+// Log: the records of one partition, stored in Apache Kafka's on-disk format.
+//
+// A Log belongs to one shard and must only be called there. A mutex serializes mutations in call order (it suspends
+// only while another mutation is suspended); reads take no lock. Operations fail with a storage::Error whose code is
+// meant for the client. A full disk or file descriptor exhaustion fails the append and leaves the log unchanged, and
+// the next append may succeed. (If only the flush for flush.messages fails that way, the records remain.) Any other I/O
+// error takes the log directory offline, and all further operations fail. Leadership and replication are handled by the
+// broker. Kafka's equivalent is UnifiedLog.
+//
+// See docs/internals/log.md for the design.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "runtime/scope.h"
+#include "runtime/signal.h"
+#include "storage/log/log_state.h"
+#include "storage/log/log_types.h"
+#include "storage/log/tail_cache.h"
+
+namespace moldau::storage {
+
+struct SegmentVerificationResult;
+struct SegmentVerificationOptions;
+struct PreparedAppend;
+
+class Log {
+ public:
+  // Loads the log, creating its directory if missing and running recovery after an unclean shutdown. See recovery.md.
+  static runtime::task<log_result<std::unique_ptr<Log>>> open(LogOptions options, LoadReport* report = nullptr);
+  Log(const Log&) = delete;
+  Log& operator=(const Log&) = delete;
+  ~Log();
+
+  [[nodiscard]] const std::string& topic() const { return state_.options.topic; }
+  [[nodiscard]] int32_t partition() const { return state_.options.partition; }
+  [[nodiscard]] const std::string& directory() const { return state_.options.directory; }
+  [[nodiscard]] const std::string& log_dir() const { return state_.options.health->path(); }
+  [[nodiscard]] const DirectoryHealthPtr& health() const { return state_.options.health; }
+  [[nodiscard]] bool is_offline() const { return state_.options.health->is_offline(); }
+  [[nodiscard]] std::optional<Uuid> topic_id() const { return state_.options.topic_id; }
+  // For a log opened without a topic id. Fails with inconsistent_topic_id if the log has a different id.
+  runtime::task<log_result<>> assign_topic_id(Uuid topic_id);
+
+  // --- offsets ---
+  [[nodiscard]] Offset log_start_offset() const { return state_.log_start; }
+  [[nodiscard]] Offset log_end_offset() const { return end_.offset; }
+  [[nodiscard]] Offset high_watermark() const { return high_watermark_.offset; }
+  // The limit for read_committed consumers: the lesser of the high watermark and the first unstable offset (KIP-98).
+  [[nodiscard]] Offset last_stable_offset() const;
+  [[nodiscard]] std::optional<Offset> first_unstable_offset() const { return first_unstable_; }
+  // Everything below this offset is on stable storage.
+  [[nodiscard]] Offset recovery_point() const { return state_.durability.recovery_point(); }
+  // All records below this offset are on stable storage, though indexes and snapshots may need rebuilding. It is at
+  // least the recovery point and advances with each group commit (group_commit.h).
+  [[nodiscard]] Offset durable_end_offset() const { return state_.durability.durable_end(); }
+  // Sets the high watermark, clamped to the log start and log end offsets. Returns the new value.
+  Offset update_high_watermark(Offset to);
+
+  // Calls `observer` after every mutation of the log and every record_corruption(). Null removes the observer.
+  void set_observer(std::function<void()> observer) { observer_ = std::move(observer); }
+
+  // --- append ---
+  // Validates the batch, assigns offsets, the leader epoch and, with LogAppendTime, the timestamp, and writes it.
+  runtime::task<log_result<AppendInfo>> append_as_leader(LeaderAppend append);
+  // Writes the leader's batches verbatim, stopping before the first batch with an epoch above `leader_epoch`. Fails
+  // with unknown_server_error if offsets are out of order or below the log end offset.
+  runtime::task<log_result<AppendInfo>> append_as_follower(ByteView records, LeaderEpoch leader_epoch);
+  // Returns a verification guard for append_as_leader; call before querying the transaction coordinator (KIP-890).
+  // Returns 0 if the transaction is already open.
+  uint64_t start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump);
+  // Whether this guard is still valid. The producer's next transactional batch or marker invalidates it.
+  [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const {
+    return state_.producers.is_verified(id, guard);
+  }
+  // Call when this log replaces `current`, so that its verification guards stay valid.
+  void adopt_verifications(const Log& current) { state_.producers.adopt_verifications(current.producers()); }
+  [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const {
+    return state_.producers.has_ongoing_transaction(id, epoch);
+  }
+
+  // --- read ---
+  // Reads up to `max_bytes` from a single segment, starting with the batch that contains `from`. With `min_one_batch`,
+  // returns the whole first batch even if it is larger (KIP-74). Fails with offset_out_of_range below the log start
+  // offset or above the log end offset.
+  runtime::task<log_result<ReadInfo>> read(Offset from, uint32_t max_bytes, bool min_one_batch,
+                                           ReadIsolation isolation);
+  // Also adds subsequent leader appends to `cache`, which must outlive all appends and reads. Null disables caching.
+  void set_tail_cache(TailCache* cache) {
+    tail_cache_ = cache;
+    tail_ = TailCache::Handle::none;
+  }
+  // Fast path for caught-up readers: returns from memory the same bytes as read(), possibly none. No aborted
+  // transaction overlaps them. Returns null on a cache miss; call read() then.
+  [[nodiscard]] std::optional<Bytes> read_tail(Offset from, size_t max_bytes, ReadIsolation isolation);
+  // For ListOffsets: the first record with a timestamp of at least `timestamp_ms`, or the offset for a sentinel
+  // timestamp; null if there is none. latest_timestamp yields the log end offset; the caller applies the high watermark
+  // and isolation level.
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> offset_for_timestamp(int64_t timestamp_ms);
+
+  // --- leader epochs ---
+  [[nodiscard]] std::optional<LeaderEpoch> latest_epoch() const;
+  [[nodiscard]] const LeaderEpochs& leader_epochs() const { return state_.epochs; }
+  // Null if the epoch is unknown (the undefined end offset of KIP-320).
+  [[nodiscard]] std::optional<EpochEnd> end_offset_for_epoch(LeaderEpoch epoch) const {
+    return state_.epochs.end_offset_for(epoch, end_.offset);
+  }
+  // Fences older leader epochs: their appends fail with not_leader_or_follower, including appends that are waiting for
+  // the mutex. A write in progress completes before the next mutation starts.
+  void begin_leader_epoch(LeaderEpoch epoch) { leader_epoch_ = std::max(leader_epoch_, epoch); }
+  // Records that a new leader epoch starts at `start_offset`.
+  runtime::task<log_result<>> assign_epoch_start(LeaderEpoch epoch, Offset start_offset);
+  // Like assign_epoch_start() at the log end offset, but in memory only; the epoch's first append writes the
+  // checkpoint. This speeds up startup with ten thousand partitions, and an epoch without records need not survive a
+  // restart.
+  void assign_epoch_start_in_memory(LeaderEpoch epoch) {
+    if (state_.epochs.assign(epoch, end_.offset)) state_.epochs_changed = true;
+  }
+
+  // --- rolling, truncation and retention ---
+  // Rolls a new segment and returns its base offset.
+  runtime::task<log_result<Offset>> roll();
+  // Deletes all records at and above `offset`. Returns false if there is nothing to truncate. `leader_epoch`, if set,
+  // is the epoch of the leader being followed; like an append, the call fails once that epoch is fenced.
+  runtime::task<log_result<bool>> truncate_to(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
+  // Deletes all records and restarts the log at `offset`.
+  runtime::task<log_result<>> truncate_fully_and_start_at(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
+  // Advances the log start offset (DeleteRecords, KIP-107). Returns false if it did not change. Fails with
+  // offset_out_of_range above the high watermark.
+  runtime::task<log_result<bool>> delete_records_before(Offset offset);
+  // Deletes old segments by log start offset, retention.bytes and retention.ms, and returns their number. The files are
+  // removed after file.delete.delay.ms.
+  runtime::task<log_result<int>> delete_old_segments();
+  // In a schedule topic, limits retention to records below `offset`, none of which is pending delivery. Retention
+  // deletes nothing before the first call.
+  void release_before(Offset offset) { released_before_ = offset; }
+  // Removes the files whose delete delay has elapsed. Call periodically and before close().
+  runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
+  [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
+
+  // --- corruption (log_corruption.cc, docs/internals/scrubbing.md) ---
+  // Reads and verifies a whole segment, quarantines corrupt ranges and rebuilds invalid indexes. Returns false if it
+  // was canceled or the segment was concurrently removed.
+  runtime::task<log_result<bool>> verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options);
+  // The corrupt ranges, in offset order.
+  [[nodiscard]] std::vector<QuarantinedRange> quarantined() const;
+  // Whether any range may be quarantined.
+  [[nodiscard]] bool has_corruption() const { return has_corruption_; }
+
+  // Replica-level corruption state and its description. Persists across restarts. See docs/internals/corruption.md.
+  [[nodiscard]] const LogCorruption& corruption() const { return state_.corruption; }
+  [[nodiscard]] const std::string& corruption_reason() const { return state_.corruption_reason; }
+  void record_corruption(LogCorruption flags, std::string reason) {
+    state_.record_corruption(flags, std::move(reason));
+    if (observer_) observer_();
+  }
+  // Truncates to the base offset of the first corrupt segment, or fully if the log is compacted. The log is then marked
+  // incomplete.
+  runtime::task<log_result<>> truncate_corruption(LeaderEpoch leader_epoch);
+  // Call when the replica has caught up with a leader or won an unclean leader election.
+  void mark_complete() { state_.corruption.is_incomplete = false; }
+  // Accepts the data loss when there is no other replica to repair from.
+  void accept_data_loss() { state_.corruption = {}; }
+  // Records that this replica has all committed records or is empty.
+  void mark_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
+  // Whether other replicas still have every tombstone and transaction marker written since mark_caught_up().
+  [[nodiscard]] bool was_recently_caught_up() const;
+  // Whether each append also writes the log end offset to `moldau.end`, so that it is known after a crash without
+  // querying another replica.
+  void set_persist_end_offset(bool enabled);
+  // This log's entry in the log directory's seal.
+  [[nodiscard]] LogSeal seal() const;
+
+  // --- compaction, for compaction/log_cleaning.h ---
+  // The segments that may contain offsets in [from, to).
+  [[nodiscard]] std::vector<SegmentPtr> segments_between(Offset from, Offset to) const {
+    return storage::segments_between(state_.segments, from, to);
+  }
+  // The aborted transactions that overlap [from, to).
+  runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_between(Offset from, Offset to);
+  // An empty segment in the `.cleaned` stage, not yet part of the log.
+  runtime::task<log_result<SegmentPtr>> make_cleaned_segment(Offset base_offset);
+  // Removes a `.cleaned` segment. Errors are logged.
+  runtime::task<> discard_cleaned_segment(SegmentPtr segment);
+  // Replaces adjacent segments with a cleaned segment that has the base offset of the first. Crash-safe at every step;
+  // in-flight reads of replaced segments continue. Returns false, discarding `cleaned`, if the log changed
+  // concurrently.
+  runtime::task<log_result<bool>> swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
+  [[nodiscard]] Offset active_base_offset() const { return active().base_offset(); }
+
+  // --- durability ---
+  // Flushes the whole log to stable storage.
+  runtime::task<log_result<>> flush();
+  [[nodiscard]] bool is_flush_due(int64_t now_ms) const;
+  // The files to sync to make all records below `end` durable. Pass it to end_commit() once they are synced.
+  struct Commit {
+    Offset end{0};
+    uint64_t truncations = 0;
+    std::vector<runtime::FilePtr> files;
+    bool has_new_files = false;  // if so, the directory must be synced too
+  };
+  runtime::task<log_result<Commit>> begin_commit();
+  void end_commit(const Commit& commit);
+
+  // --- producers ---
+  runtime::task<log_result<>> take_producer_snapshot();
+  void expire_producers() { state_.producers.expire(state_.options.expiry_now_ms()); }
+  [[nodiscard]] std::vector<ActiveProducer> active_producers() const;
+  [[nodiscard]] const ProducerState& producers() const { return state_.producers; }
+
+  // --- miscellaneous ---
+  [[nodiscard]] runtime::Environment& environment() const { return *state_.options.environment; }
+  // The clock used for all age-based deletion.
+  [[nodiscard]] int64_t expiry_now_ms() const { return state_.options.expiry_now_ms(); }
+  [[nodiscard]] const LogConfig& config() const { return state_.options.config; }
+  void update_config(const LogConfig& config) { state_.options.config = config; }
+  void update_config(const ProducerStateConfig& config) {
+    state_.options.producers = config;
+    state_.producers.set_config(config);
+  }
+  [[nodiscard]] uint64_t size_bytes() const;
+  [[nodiscard]] std::vector<SegmentInfo> segments() const;
+  [[nodiscard]] size_t segment_count() const { return state_.segments.size(); }
+
+  // Writes a producer snapshot and the final index entries, then closes the files. Call flush() first. No other call
+  // may be in progress or follow.
+  runtime::task<log_result<>> close();
+  // Closes the files without writing anything: for a log whose directory failed, or that is about to be removed.
+  runtime::task<> abandon();
+  // Renames the partition directory to `name` within its parent. For deletion, see LogDirectory.
+  runtime::task<log_result<>> rename_directory(std::string name);
+  // Syncs the parent directory so that a rename survives a power loss.
+  runtime::task<log_result<>> sync_parent_directory();
+
+  // --- replacement by a future log, for future_log.h ---
+  // Blocks mutations until the returned guard is destroyed.
+  [[nodiscard]] runtime::task<runtime::Mutex::Guard> block_writes() { return mutex_.lock(); }
+  // Fails blocked and later writes, because another log has replaced this log. Reads continue.
+  void close_for_writes() { is_closed_ = true; }
+  [[nodiscard]] bool is_closed() const { return is_closed_; }
+  // Advances the log end offset to `offset`, to match a current log that ends with an offset gap.
+  runtime::task<log_result<>> advance_end_offset(Offset offset);
+  // Copies the producer state of a log with the same end offset, including producers whose records have been deleted.
+  runtime::task<log_result<>> copy_producer_state(const Log& current);
+
+ private:
+  using Held = runtime::Mutex::Guard;
+
+  // A guard for the log's mutex that checks the offset invariants on release.
+  class Locked {
+   public:
+    Locked(const Log& log, Held held) : log_(log), held_(std::move(held)) {}
+    Locked(const Locked&) = delete;
+    ~Locked();
+    operator const Held&() const { return held_; }  // NOLINT(google-explicit-constructor)
+
+   private:
+    const Log& log_;
+    Held held_;
+  };
+
+  // An offset with its segment and file position. segment_base is no_offset until they are resolved.
+  struct OffsetMetadata {
+    Offset offset{0};
+    Offset segment_base = no_offset;
+    uint32_t position = 0;
+  };
+
+  explicit Log(LogOptions options);
+  runtime::task<log_result<>> load(LoadReport& report);
+  void check_offsets() const;
+
+  [[nodiscard]] int64_t now_ms() const { return state_.options.now_ms(); }
+  [[nodiscard]] Error closed_error() const {
+    return Error(protocol::ErrorCode::kafka_storage_error, directory() + " is closed");
+  }
+  [[nodiscard]] runtime::FileSystem& files() const { return state_.files(); }
+  [[nodiscard]] Segment& active() const { return state_.active(); }
+  // Reports an error to the directory's health and returns it.
+  [[nodiscard]] Error handle_error(Error error) const {
+    state_.options.health->handle_error(error);
+    return error;
+  }
+  void set_end(Offset offset) {
+    end_ = {offset, active().base_offset(), active().size_bytes()};
+    tail_ = TailCache::Handle::none;
+  }
+  void set_high_watermark(OffsetMetadata to);
+  void clamp_high_watermark() {
+    if (high_watermark_.offset >= end_.offset) set_high_watermark(end_);
+  }
+  void update_first_unstable();
+  runtime::task<log_result<>> write_shutdown_state(const Held& held);
+
+  // log_append.cc
+  [[nodiscard]] bool needs_flush_now() const { return end_.offset - recovery_point() >= config().flush_messages; }
+  runtime::task<log_result<AppendInfo>> write_prepared(const Held& held, PreparedAppend& prepared, AppendOrigin origin,
+                                                       uint64_t guard, int transaction_version);
+  [[nodiscard]] log_result<> check_leader_epoch(LeaderEpoch epoch) const;
+  log_result<> check_producers(PreparedAppend& prepared, AppendOrigin origin, uint64_t guard, int transaction_version);
+  runtime::task<> record_offset_gaps(const Held& held, const PreparedAppend& prepared);
+
+  // log_producer_reload.cc
+  [[nodiscard]] bool may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) const;
+  runtime::task<log_result<>> reload_producer_batches(const Held& held, ProducerId id);
+
+  runtime::task<log_result<>> update_leader_epochs(const Held& held, const PreparedAppend& prepared);
+
+  // log_read.cc, log_time_search.cc
+  struct ReadRequest {
+    Offset from;
+    uint32_t max_bytes = 0;
+    bool min_one_batch = false;
+    ReadIsolation isolation = ReadIsolation::log_end;
+  };
+  runtime::task<log_result<std::optional<ReadInfo>>> read_once(const ReadRequest& request);
+  [[nodiscard]] OffsetMetadata& reader_limit(ReadIsolation isolation);
+  runtime::task<log_result<bool>> read_from(SegmentPtr segment, BatchLocation batch, uint32_t end,
+                                            const ReadRequest& request, ReadInfo& info);
+  [[nodiscard]] log_result<std::optional<ReadInfo>> read_failed(const SegmentPtr& segment, const ReadRequest& request,
+                                                                const ReadInfo& info, Error error) const;
+  runtime::task<log_result<OffsetMetadata>> resolve(OffsetMetadata metadata);
+  runtime::task<log_result<>> collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info);
+  // Whether a segment held by a reader has been, or is being, removed from the log.
+  [[nodiscard]] bool is_removed(const SegmentPtr& segment) const;
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> newest_record();
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> first_record_since(int64_t timestamp_ms);
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> search_segment(SegmentPtr segment, int64_t timestamp_ms);
+  runtime::task<log_result<std::optional<OffsetLookupResult>>> search_checked(SegmentPtr segment, uint32_t position,
+                                                                              int64_t timestamp_ms, Offset start);
+
+  // log_corruption.cc
+  void review_trust(const SegmentPtr& segment);
+  runtime::task<> check_in_background(SegmentPtr segment);
+  runtime::task<log_result<>> check_skimmed_batches();
+  runtime::task<log_result<bool>> collect_aborted_of(SegmentPtr segment, Offset from, Offset upper_bound,
+                                                     std::vector<AbortedTransaction>& into);
+  runtime::task<log_result<>> ensure_verified(SegmentPtr segment, uint32_t begin, uint32_t end);
+  runtime::task<log_result<bool>> verify_range(SegmentPtr segment, uint32_t begin, uint32_t end);
+  runtime::task<> persist_end_in_background();
+  [[nodiscard]] bool distrust_for_read(Segment& segment, const BatchLocation& first, uint32_t max_bytes);
+  runtime::task<log_result<std::optional<BatchLocation>>> find_for_reader(SegmentPtr segment, Offset offset);
+  [[nodiscard]] Offset limit_of(const Segment& segment) const;
+  void apply_verification_result(SegmentPtr segment, const SegmentVerificationResult& found);
+  runtime::task<log_result<>> repair_indexes(SegmentPtr segment, const SegmentVerificationResult& found);
+  runtime::task<log_result<>> rebuild_indexes(SegmentPtr segment);
+
+  // log_roll.cc
+  runtime::task<log_result<>> roll(const Held& held, Offset min_base_offset);
+  runtime::task<log_result<>> begin_segment(const Held& held, Offset base);
+  runtime::task<log_result<>> replace_empty_segment(const Held& held);
+
+  // log_flush.cc; functions without a Held parameter acquire the mutex as needed
+  runtime::task<> flush_in_background(Offset below);
+  runtime::task<log_result<>> flush_below(Offset offset);
+  // The files that a flush must sync.
+  struct UnsyncedFiles {
+    std::vector<runtime::FilePtr> files;
+    bool has_new_files = false;  // if so, the directory must be synced too
+    Offset active_base;          // base offset of the active segment at that time
+  };
+  runtime::task<log_result<UnsyncedFiles>> unsynced_files(Offset from, Offset offset);
+  // Any error in these, except file descriptor exhaustion, takes the directory offline.
+  runtime::task<log_result<>> sync(const std::vector<runtime::FilePtr>& unsynced);
+  runtime::task<log_result<>> sync_directory();
+  runtime::task<Error> flush_failed(runtime::IoError error);
+
+  // log_retention.cc
+  runtime::task<log_result<>> advance_log_start(const Held& held, Offset to);
+  [[nodiscard]] bool may_be_deleted(SegmentMap::const_iterator it) const;
+  [[nodiscard]] bool may_expire(SegmentMap::const_iterator it) const;
+  runtime::task<log_result<int>> delete_prefix(const Held& held, size_t count);
+  runtime::task<log_result<int>> delete_old_segments(const Held& held);
+  runtime::task<log_result<int>> delete_below_log_start(const Held& held);
+  runtime::task<log_result<int>> delete_by_size(const Held& held);
+  runtime::task<log_result<int>> delete_by_age(const Held& held);
+
+  // log_truncate.cc
+  runtime::task<log_result<bool>> truncate_to(const Held& held, Offset offset);
+  runtime::task<log_result<>> truncate_fully(const Held& held, Offset offset);
+  void rewind_offsets(Offset end, Offset records_end);
+  runtime::task<log_result<>> finish_truncation(const Held& held);
+  runtime::task<log_result<>> sync_active(const Held& held);
+
+  // log_compaction.cc
+  runtime::task<log_result<>> finish_cleaned(SegmentPtr cleaned, SegmentPtr last_replaced);
+  runtime::task<log_result<>> swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
+  void invalidate_positions_in(const std::vector<SegmentPtr>& segments);
+
+  LogState state_;
+  std::function<void()> observer_;
+  LeaderEpoch leader_epoch_ = no_leader_epoch;  // the highest epoch passed to begin_leader_epoch()
+  OffsetMetadata end_;
+  TailCache* tail_cache_ = nullptr;
+  TailCache::Handle tail_ = TailCache::Handle::none;  // the cached batch whose append last moved `end_`
+  OffsetMetadata high_watermark_;
+  std::optional<Offset> first_unstable_;
+  Offset released_before_{0};
+  LastCaughtUp caught_up_;
+  bool persist_end_offset_ = false;
+  OffsetMetadata first_unstable_metadata_;  // position of first_unstable_, resolved lazily
+  uint64_t truncations_ = 0;                // lets a flush or commit detect a concurrent truncation
+  uint64_t swaps_ = 0;                      // lets a read detect a concurrent compaction swap
+  bool is_truncation_unfinished_ = false;   // the producer state still reflects the truncated records
+  bool is_closed_ = false;
+  bool has_corruption_ = false;
+  runtime::Mutex mutex_;     // serializes mutations
+  runtime::Mutex flushing_;  // one flush at a time
+  runtime::Mutex checking_;  // serializes first-read verification, so that a range is checked only once
+  runtime::Scope background_;
+};
+
+}  // namespace moldau::storage

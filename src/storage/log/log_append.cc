@@ -1,0 +1,322 @@
+// The append path: validates incoming batches, assigns offsets, writes them, and updates the dependent state.
+#include "base/assert.h"
+#include "base/mutant.h"
+#include "protocol/legacy_batch.h"
+#include "storage/log/leader_validator.h"
+#include "storage/log/log.h"
+#include "storage/log/manifest.h"
+#include "storage/producers/prepared_append.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using protocol::RecordBatchHeader;
+using runtime::task;
+
+namespace {
+
+Error corrupt(std::string message) { return Error(ErrorCode::corrupt_message, std::move(message)); }
+
+// Extracts the single batch of a client or coordinator append. A trailing partial batch is ignored, as in Kafka.
+log_result<MutableByteView> single_batch(MutableByteView records) {
+  protocol::BatchCursor cursor(records);
+  const auto first = cursor.next();
+  if (!first) return fail(corrupt(first.error().message));
+  if (!*first) return fail(corrupt("the records contain no complete batch"));
+  if ((*first)->magic != 2)
+    return fail(Error(ErrorCode::invalid_record, fmt::format("magic {} is not supported for writes", (*first)->magic)));
+  const size_t size_bytes = (*first)->bytes.size();
+  const auto second = cursor.next();
+  if (!second || *second)
+    return fail(Error(ErrorCode::invalid_record, "expected exactly one record batch but found more"));
+  return records.first(size_bytes);
+}
+
+// Parses and validates batches whose offsets a leader has already assigned. A trailing partial batch is dropped.
+log_result<> parse_batches(ByteView records, AppendOrigin origin, LeaderEpoch epoch, PreparedAppend& into) {
+  protocol::BatchCursor cursor(records);
+  size_t valid_bytes = 0;
+  while (true) {
+    const auto next = cursor.next();
+    if (!next) return fail(corrupt(next.error().message));
+    if (!*next) break;
+    const ByteView bytes = (*next)->bytes;
+    // A leader may still store and replicate v0 and v1 messages. The metadata log has only ever used magic 2.
+    if ((*next)->magic != 2 && origin != AppendOrigin::replication)
+      return fail(
+          Error(ErrorCode::invalid_record, fmt::format("magic {} is not supported for writes", (*next)->magic)));
+    const RecordBatchHeader header = protocol::read_header_any_magic(bytes);
+    if (origin == AppendOrigin::raft_leader && header.leader_epoch != epoch)
+      return fail(Error(
+          ErrorCode::invalid_record,
+          fmt::format("batch has leader epoch {}, but the current leader epoch is {}", header.leader_epoch, epoch)));
+    // Written in a leader epoch that this follower has not seen yet, so the logs may have diverged. These batches will
+    // be fetched again.
+    if (origin == AppendOrigin::replication && header.leader_epoch > epoch) break;
+    if (!protocol::is_crc_valid_any_magic(bytes))
+      return fail(corrupt(fmt::format("checksum mismatch in the batch at offset {}", header.base_offset)));
+    if (!into.headers.empty() && header.last_offset() <= into.headers.back().last_offset())
+      return fail(Error(
+          ErrorCode::unknown_server_error,
+          fmt::format("out-of-order offsets: {} follows {}", header.last_offset(), into.headers.back().last_offset())));
+    into.headers.push_back(header);
+    into.max_timestamp_ms = std::max(into.max_timestamp_ms, header.max_timestamp_ms);
+    valid_bytes = cursor.position();
+  }
+  into.batches = into.headers;
+  into.bytes = records.first(valid_bytes);
+  if (into.headers.empty()) return {};
+  into.first_offset = into.headers.front().base_offset;
+  into.last_offset = into.headers.back().last_offset();
+  return {};
+}
+
+// Admission checks for a batch from an unknown producer.
+log_result<> admit_producer(const LeaderAppend& append, const RecordBatchHeader& header,
+                            runtime::Environment& environment) {
+  if (append.needs_known_producer)
+    return fail(
+        Error(ErrorCode::out_of_order_sequence_number,
+              fmt::format("out-of-order sequence for producer {}: the batch before sequence {} was not appended",
+                          header.producer_id, header.base_sequence)));
+  // All producers treat this error as retriable.
+  if (append.origin == AppendOrigin::client && environment.memory_alarm() >= AlarmLevel::no_new_ids)
+    return fail(Error(ErrorCode::not_enough_replicas, "the broker rejects new producers during a memory alarm"));
+  return {};
+}
+
+}  // namespace
+
+task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
+  if (append.origin == AppendOrigin::client &&
+      !state_.options.health->try_reserve_space(static_cast<int64_t>(append.records.size())))
+    co_return fail(state_.options.health->full_error());
+  MutableByteView batch = append.records;
+  if (append.origin != AppendOrigin::raft_leader) {
+    MOLDAU_CO_TRY(batch, single_batch(append.records));
+  }
+  log_result<AppendInfo> info;
+  {
+    const Locked held(*this, co_await mutex_.lock());
+    if (is_closed_) co_return fail(closed_error());  // before mutating the records, which may be retried on another log
+    if (end_.offset.value() >= INT64_MAX - INT32_MAX)  // one more batch could overflow it
+      co_return fail(
+          Error(ErrorCode::unknown_server_error, fmt::format("{}-{} has run out of offsets", topic(), partition())));
+    PreparedAppend prepared;
+    prepared.leader_epoch = append.leader_epoch;
+    if (append.origin == AppendOrigin::raft_leader) {
+      MOLDAU_CO_CHECK(parse_batches(batch, append.origin, append.leader_epoch, prepared));
+    } else {
+      const RecordBatchHeader header = protocol::read_batch_header(batch);
+      if (header.has_producer_id() && state_.producers.find(header.producer_id) == nullptr)
+        MOLDAU_CO_CHECK(admit_producer(append, header, *state_.options.environment));
+      const LeaderValidator check(batch, append, config(), end_.offset, now_ms(),
+                                  state_.options.environment->memory_plan().max_batch_bytes);
+      // One request may have thousands of small batches that each take a millisecond.
+      const bool should_offload = check.uses_codec() && runtime::Shard::current().is_turn_long();
+      auto validation = should_offload ? std::nullopt : check.validate_if_small();
+      // Other partitions on this shard continue. Appends to this partition block on the mutex, so the validation inputs
+      // cannot change.
+      if (!validation) co_await state_.options.environment->run_off_shard([&] { validation = check.validate(); });
+      if (!*validation) co_return fail(Error(std::move((*validation).error())));
+      check.prepare_append(std::move(**validation), prepared);
+    }
+    if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
+    info =
+        co_await write_prepared(held, prepared, append.origin, append.verification_guard, append.transaction_version);
+  }
+  if (info && needs_flush_now()) {
+    if (MOLDAU_MUTANT("ack-before-fsync"))
+      background_.spawn(flush_in_background(end_.offset));
+    else
+      MOLDAU_CO_CHECK(co_await flush());
+  }
+  co_return info;
+}
+
+task<log_result<AppendInfo>> Log::append_as_follower(ByteView records, LeaderEpoch leader_epoch) {
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
+  log_result<AppendInfo> info;
+  {
+    PreparedAppend prepared;
+    prepared.leader_epoch = leader_epoch;
+    MOLDAU_CO_CHECK(parse_batches(records, AppendOrigin::replication, leader_epoch, prepared));
+    if (prepared.batches.empty()) co_return AppendInfo{.log_start_offset = state_.log_start};
+    const Locked held(*this, co_await mutex_.lock());
+    info = co_await write_prepared(held, prepared, AppendOrigin::replication, 0, -1);
+  }
+  if (info && needs_flush_now()) MOLDAU_CO_CHECK(co_await flush());
+  co_return info;
+}
+
+task<log_result<>> Log::update_leader_epochs(const Held& held, const PreparedAppend& prepared) {
+  bool has_epoch_regressed = false;
+  for (const RecordBatchHeader& batch : prepared.batches) {
+    has_epoch_regressed = has_epoch_regressed || state_.epochs.epoch_of(batch.base_offset - 1) > batch.leader_epoch;
+    if (batch.leader_epoch > no_leader_epoch && state_.epochs.assign(batch.leader_epoch, batch.base_offset))
+      state_.epochs_changed = true;
+  }
+  if (has_epoch_regressed) {  // the log came from another cluster, and its epochs were just dropped from the history
+    for (const auto& [base, segment] : state_.segments) segment->layout().is_dense = false;
+    co_await state_.write_manifest(held);
+  }
+  if (!state_.epochs_changed) co_return log_result<>{};
+  co_return co_await state_.write_epochs(held);
+}
+
+// A log that was compacted on another replica has offset gaps. The manifest must record that before the batches are
+// written, or the gaps would be mistaken for corruption.
+task<> Log::record_offset_gaps(const Held& held, const PreparedAppend& prepared) {
+  SegmentLayout layout = active().layout();
+  layout.header_crc = 0;
+  for (const RecordBatchHeader& batch : prepared.batches) layout.add(batch);
+  if (layout.is_dense == active().layout().is_dense) co_return;
+  active().layout().is_dense = false;
+  co_await state_.write_manifest(held);
+}
+
+// A new leader may be elected while a mutation is suspended. Without this check, stale records would interleave with
+// the new leader's.
+log_result<> Log::check_leader_epoch(LeaderEpoch epoch) const {
+  if (epoch >= leader_epoch_) return {};
+  return fail(Error(ErrorCode::not_leader_or_follower, fmt::format("{}-{} is in leader epoch {}; epoch {} is fenced",
+                                                                   topic(), partition(), leader_epoch_, epoch)));
+}
+
+task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppend& prepared, AppendOrigin origin,
+                                                 uint64_t guard, int transaction_version) {
+  if (is_closed_) co_return fail(closed_error());
+  MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
+  if (is_truncation_unfinished_) {
+    if (auto finished = co_await finish_truncation(held); !finished)
+      co_return fail(handle_error(std::move(finished.error())));
+  }
+  if (prepared.first_offset < end_.offset)
+    co_return fail(
+        Error(ErrorCode::unknown_server_error, fmt::format("offset {} is below the log end offset of {}-{} ({})",
+                                                           prepared.first_offset, topic(), partition(), end_.offset)));
+  if (state_.epochs_changed || !state_.epochs.latest() ||
+      state_.epochs.latest()->epoch != prepared.batches.back().leader_epoch) {
+    if (auto epochs_updated = co_await update_leader_epochs(held, prepared); !epochs_updated)
+      co_return fail(handle_error(std::move(epochs_updated.error())));
+  }
+  const auto size_bytes = static_cast<uint32_t>(prepared.bytes.size());
+  if (size_bytes > config().segment_bytes)
+    co_return fail(Error(ErrorCode::record_list_too_large,
+                         fmt::format("batch size of {} bytes exceeds the segment size of {}-{}, {} (segment.bytes)",
+                                     size_bytes, topic(), partition(), config().segment_bytes)));
+  const Segment::RollParams roll_params{now_ms(), prepared.max_timestamp_ms, prepared.last_offset, size_bytes};
+  auto should_roll = co_await active().should_roll(roll_params, config());
+  if (!should_roll) co_return fail(handle_error(std::move(should_roll.error())));
+  if (*should_roll) {
+    if (auto rolled = co_await roll(held, prepared.first_offset); !rolled)
+      co_return fail(handle_error(std::move(rolled.error())));
+  }
+  if (origin == AppendOrigin::client && may_duplicate_evicted_batch(prepared.batches.front()))
+    MOLDAU_CO_CHECK(co_await reload_producer_batches(held, prepared.batches.front().producer_id));
+  MOLDAU_CO_CHECK(check_producers(prepared, origin, guard, transaction_version));
+
+  AppendInfo info;
+  info.first_offset = prepared.first_offset;
+  info.last_offset = prepared.last_offset;
+  info.max_timestamp_ms = prepared.max_timestamp_ms;
+  info.log_append_time_ms = prepared.log_append_time_ms;
+  info.log_start_offset = state_.log_start;
+  info.last_leader_epoch = prepared.batches.back().leader_epoch;
+  if (prepared.duplicate_of) {
+    info.is_duplicate = true;
+    info.first_offset = prepared.duplicate_of->first_offset();
+    info.last_offset = prepared.duplicate_of->last_offset;
+    info.log_append_time_ms = prepared.duplicate_of->timestamp_ms;
+    co_return info;
+  }
+
+  if (prepared.batches.size() > 1 || prepared.first_offset != active().layout().end_offset)
+    co_await record_offset_gaps(held, prepared);
+  if (!MOLDAU_MUTANT("deposed-leader-writes")) MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
+  review_trust(state_.segments.rbegin()->second);
+  Segment& segment = active();
+  const ByteView parts[] = {prepared.bytes};
+  if (auto written = co_await segment.append(parts, prepared.batches, config()); !written) {
+    const Error error = handle_error(std::move(written.error()));
+    // The partial write was truncated; make that durable. If a power loss resurrected it, recovery would end the log
+    // there and drop all later segments.
+    if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
+    co_return fail(error);
+  }
+  segment.record_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
+  if (persist_end_offset_ && !MOLDAU_MUTANT("end-not-recorded"))
+    co_await state_.write_end_file(held, prepared.last_offset + 1);
+  info.size_bytes = size_bytes;
+  const TailCache::Handle previous = tail_;
+  set_end(prepared.last_offset + 1);
+  if (tail_cache_ != nullptr && origin != AppendOrigin::replication)
+    tail_ = tail_cache_->add(previous, prepared.bytes, prepared.first_offset, end_.offset, roll_params.now_ms);
+  for (const ProducerAppend& producer : prepared.producers) state_.producers.apply(producer, expiry_now_ms());
+  for (const CompletedTransaction& completed : prepared.completed) {
+    if (completed.is_aborted) {
+      const AbortedTransaction aborted{completed.producer_id, completed.first_offset, completed.last_offset,
+                                       state_.producers.last_stable_offset(completed)};
+      co_await segment.append_aborted(aborted);
+    }
+    state_.producers.complete(completed);
+  }
+  state_.producers.set_end_offset(end_.offset);
+  update_first_unstable();
+  for (const RecordBatchHeader& batch : prepared.batches) state_.producers.add_replay_cost(batch);
+  if (state_.producers.is_snapshot_due()) {
+    co_await record_aborts_in_manifest(state_, held);
+    co_await state_.producers.write_interim_snapshot(held);
+  }
+  co_return info;
+}
+
+log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin, uint64_t guard,
+                                  int transaction_version) {
+  ByteView rest = prepared.bytes;
+  for (const RecordBatchHeader& batch : prepared.batches) {
+    const ByteView bytes = rest.first(batch.size_bytes());
+    rest = rest.subspan(batch.size_bytes());
+    if (!batch.has_producer_id()) continue;
+    if (origin == AppendOrigin::replication && MOLDAU_MUTANT("producers-unknown-to-followers")) continue;
+    const ProducerEntry* entry = state_.producers.find(batch.producer_id);
+    // KIP-98: a retry of a recent batch is not appended again; the producer receives the original offsets.
+    if (origin == AppendOrigin::client && entry != nullptr && !MOLDAU_MUTANT("repeat-not-recognised") &&
+        !MOLDAU_MUTANT("repeat-appended")) {
+      const BatchMetadata* duplicate = entry->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
+      if (duplicate != nullptr) {
+        prepared.duplicate_of = *duplicate;
+        return {};
+      }
+    }
+    if ((origin == AppendOrigin::client || origin == AppendOrigin::coordinator) && batch.is_transactional() &&
+        !state_.producers.has_ongoing_transaction(batch.producer_id, batch.producer_epoch)) {
+      if (entry != nullptr && batch.producer_epoch < entry->epoch)
+        return fail(Error(ErrorCode::invalid_producer_epoch,
+                          fmt::format("producer {} has epoch {}, which is lower than the last seen epoch {}",
+                                      batch.producer_id, batch.producer_epoch, entry->epoch)));
+      // KIP-890: a late batch must not open a transaction that the coordinator does not know. No marker would end it,
+      // so it would block the last stable offset.
+      if (state_.producers.config().verify_transactions && !batch.is_control() &&
+          !state_.producers.is_verified(batch.producer_id, guard))
+        return fail(
+            Error(ErrorCode::invalid_txn_state, "the batch is not part of an ongoing transaction on this partition"));
+    }
+    ProducerAppend* producer = nullptr;
+    for (ProducerAppend& candidate : prepared.producers)
+      if (candidate.producer_id == batch.producer_id) producer = &candidate;
+    if (producer == nullptr)
+      producer = &prepared.producers.emplace_back(state_.producers.prepare(batch.producer_id, origin));
+    MOLDAU_TRY(const auto completed, apply_producer_batch(*producer, batch, bytes, transaction_version));
+    if (completed) prepared.completed.push_back(*completed);
+    if (batch.is_transactional()) state_.producers.clear_verification(batch.producer_id);
+  }
+  return {};
+}
+
+uint64_t Log::start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump) {
+  return state_.producers.start_verification(id, sequence, epoch, supports_epoch_bump, now_ms());
+}
+
+}  // namespace moldau::storage

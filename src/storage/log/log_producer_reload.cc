@@ -1,0 +1,91 @@
+// Reloads a producer's earlier batch metadata from the log. Apache Kafka's snapshot format stores only the last batch,
+// but a client can have five in flight when the node stops, and it retries all that were not acknowledged. Those
+// already in the log must be detected as duplicates. Otherwise they fail with OUT_OF_ORDER_SEQUENCE_NUMBER, which is
+// fatal to the producer.
+//
+// The log is therefore searched the first time a producer sends a sequence that neither matches nor follows its cached
+// batches.
+#include <algorithm>
+#include <ranges>
+
+#include "base/mutant.h"
+#include "storage/batch_scanner.h"
+#include "storage/log/log.h"
+
+namespace moldau::storage {
+
+using runtime::FilePtr;
+using runtime::task;
+
+// Bounds the search, which blocks appends. In-flight batches are sent in quick succession, so they are close together.
+static constexpr uint64_t max_reload_scan_bytes = 64 << 20;
+
+// Returns the producer's batches in positions [begin, end) that precede those in `entry`, oldest first.
+static task<log_result<std::vector<BatchMetadata>>> batches_between(SegmentPtr segment, uint32_t begin, uint32_t end,
+                                                                    ProducerId id, ProducerEntry entry) {
+  std::vector<BatchMetadata> found;
+  MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+  BatchScanner headers(std::move(file), begin, end);
+  for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes; step = headers.next()) {
+    if (step == ScanStep::need_bytes) {
+      MOLDAU_CO_CHECK(co_await headers.fill());
+      continue;
+    }
+    const protocol::RecordBatchHeader& batch = headers.header();
+    if (batch.producer_id == id && batch.producer_epoch == entry.epoch && !batch.is_control() &&
+        batch.last_offset() < entry.batches[0].first_offset())
+      found.push_back({batch.last_sequence(), batch.last_offset_delta, batch.last_offset(), batch.max_timestamp_ms});
+  }
+  co_return found;
+}
+
+// Returns false if the entry is full, or if `batch` does not directly precede its first batch.
+static bool prepend_batch(ProducerEntry& entry, const BatchMetadata& batch) {
+  if (entry.batch_count == ProducerEntry::max_cached_batches) return false;
+  if (increment_sequence(batch.last_sequence, 1) != entry.batches[0].first_sequence()) return false;
+  std::shift_right(entry.batches.begin(), entry.batches.end(), 1);
+  entry.batches[0] = batch;
+  return ++entry.batch_count < ProducerEntry::max_cached_batches;
+}
+
+bool Log::may_duplicate_evicted_batch(const protocol::RecordBatchHeader& batch) const {
+  const ProducerEntry* entry = batch.has_producer_id() ? state_.producers.find(batch.producer_id) : nullptr;
+  return entry != nullptr && entry->has_batches() && entry->batch_count < ProducerEntry::max_cached_batches &&
+         !entry->is_reloaded && entry->epoch == batch.producer_epoch &&
+         batch.base_sequence != increment_sequence(entry->last_sequence(), 1) &&
+         entry->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence()) == nullptr &&
+         !MOLDAU_MUTANT("earlier-batches-forgotten");
+}
+
+task<log_result<>> Log::reload_producer_batches(const Held&, ProducerId id) {
+  ProducerEntry entry = *state_.producers.find(id);
+  const Offset first_cached_offset = entry.batches[0].first_offset();
+  uint64_t read_bytes = 0;
+  bool needs_more = true;
+  for (const SegmentPtr& segment : segments_between(Offset(0), first_cached_offset) | std::views::reverse) {
+    Offset from = std::min(first_cached_offset, limit_of(*segment));
+    const auto first_cached = co_await segment->find(from);
+    uint32_t end = first_cached && *first_cached ? (*first_cached)->position : segment->size_bytes();
+    // Scan backward in doubling steps.
+    for (int64_t records = 64; needs_more && end > 0; records *= 2) {
+      from = std::max(from - records, segment->base_offset());
+      uint32_t begin = 0;
+      if (from > segment->base_offset()) {
+        MOLDAU_CO_TRY(begin, co_await segment->position_near(from));
+      }
+      if (begin >= end) continue;
+      MOLDAU_CO_TRY(const auto found, co_await batches_between(segment, begin, end, id, entry));
+      for (const BatchMetadata& batch : found | std::views::reverse)
+        needs_more = needs_more && prepend_batch(entry, batch);
+      read_bytes += end - begin;
+      needs_more = needs_more && read_bytes < max_reload_scan_bytes;
+      end = begin;
+    }
+    if (!needs_more) break;
+  }
+  entry.is_reloaded = true;
+  if (state_.producers.find(id) != nullptr) state_.producers.load(id, entry);  // it may have expired by now
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

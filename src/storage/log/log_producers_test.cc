@@ -1,0 +1,237 @@
+// Producer state is restored correctly after a restart or truncation, even if the producers' records were deleted,
+// compacted or truncated.
+#include <gtest/gtest.h>
+
+#include "storage/compaction/cleanable_log.h"
+#include "storage/log/log_for_test.h"
+
+namespace moldau::storage::test {
+namespace {
+
+constexpr ProducerId producer(7);
+constexpr int64_t time_ms = 1'750'000'000'000;
+
+Bytes test_producer_batch(int count, int32_t sequence, bool is_transactional = false, int16_t epoch = 0) {
+  return batch_of(count, time_ms,
+                  {.producer_id = producer,
+                   .producer_epoch = ProducerEpoch(epoch),
+                   .base_sequence = sequence,
+                   .is_transactional = is_transactional});
+}
+
+void end_transaction(LogWorld& world, bool is_commit, int version) {
+  protocol::BatchBuilder marker({.producer_id = producer,
+                                 .producer_epoch = ProducerEpoch(version == 2 ? 1 : 0),
+                                 .is_transactional = true,
+                                 .is_control = true});
+  marker.append(time_ms, from_hex(is_commit ? "00000001" : "00000000"), from_hex("000000000001"));
+  Bytes bytes = marker.finish();
+  ASSERT_TRUE(now(world.log->append_as_leader(
+      {.records = bytes, .origin = AppendOrigin::coordinator, .transaction_version = version})));
+}
+
+void reopen_after(LogWorld& world, bool crashed_without_reboot, Offset recovery_point, Offset log_start) {
+  world.crash();
+  LogOptions options = world.options();
+  options.crashed_without_reboot = crashed_without_reboot;
+  options.recovery_point = recovery_point;
+  options.log_start_offset = log_start;
+  world.open(std::move(options));
+  world.log->update_high_watermark(world.log->log_end_offset());
+}
+
+// Recovery must replay the batch that contains the log start offset, and earlier batches in the first segment.
+TEST(LogProducers, transaction_started_below_log_start_offset_stays_open_after_crash) {
+  for (const bool crashed_without_reboot : {true, false}) {
+    LogWorld world;
+    world.open();
+    ASSERT_TRUE(append(world, test_producer_batch(3, 0, true)));
+    ASSERT_TRUE(append(world, batch_of(2)));
+    world.log->update_high_watermark(Offset(5));
+    ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
+    ASSERT_EQ(world.log->last_stable_offset(), Offset(1));
+    reopen_after(world, crashed_without_reboot, Offset(0), Offset(1));
+    EXPECT_EQ(world.log->last_stable_offset(), Offset(1)) << "records of an open transaction are visible";
+    const auto retry = append(world, test_producer_batch(3, 0, true));
+    ASSERT_TRUE(retry) << retry.error().message;
+    EXPECT_TRUE(retry->is_duplicate);
+  }
+}
+
+TEST(LogProducers, producer_with_all_records_deleted_survives_restart) {
+  LogWorld world;
+  world.open();
+  ASSERT_TRUE(append(world, test_producer_batch(1, 0)));
+  world.log->update_high_watermark(Offset(1));
+  ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
+  ASSERT_TRUE(now(world.log->flush()));
+  ASSERT_TRUE(now(world.log->close()));
+  world.reopen(true, Offset(1), Offset(1), Offset(1));
+  const auto retry = append(world, test_producer_batch(1, 0));
+  ASSERT_TRUE(retry) << retry.error().message;
+  EXPECT_TRUE(retry->is_duplicate);
+}
+
+// A producer that mirrors old records preserves their timestamps, but is still active.
+TEST(LogProducers, detects_duplicate_regardless_of_record_age) {
+  LogWorld world;
+  world.environment.advance_ms(2 * world.producers.producer_id_expiration_ms);
+  world.open();
+  const auto expect_duplicate = [&world](const char* when) {
+    const auto retry = append(world, test_producer_batch(1, 0));
+    ASSERT_TRUE(retry) << retry.error().message;
+    EXPECT_TRUE(retry->is_duplicate) << when;
+  };
+  ASSERT_TRUE(append(world, test_producer_batch(1, 0)));
+  world.log->expire_producers();
+  expect_duplicate("after producer expiration");
+  reopen_after(world, true, Offset(0), Offset(0));
+  expect_duplicate("after a process crash");
+  ASSERT_TRUE(now(world.log->roll()));
+  reopen_after(world, true, Offset(0), Offset(0));
+  expect_duplicate("after a process crash, from a closed segment");
+  reopen_after(world, false, Offset(0), Offset(0));
+  expect_duplicate("after a power loss");
+  ASSERT_TRUE(now(world.log->flush()));
+  ASSERT_TRUE(now(world.log->close()));
+  world.reopen(true, Offset(1), Offset(0), Offset(1));
+  expect_duplicate("after a clean shutdown");
+  ASSERT_TRUE(append(world, batch_of(1)));
+  ASSERT_TRUE(now(world.log->truncate_to(Offset(1))));
+  world.log->expire_producers();
+  expect_duplicate("after a truncation");
+  world.environment.clock_ms += world.producers.producer_id_expiration_ms;
+  world.log->expire_producers();
+  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "idle for longer than producer.id.expiration.ms";
+  ASSERT_TRUE(now(world.log->close()));
+  world.reopen(true, Offset(1), Offset(0), Offset(1));
+  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "a restart must not restore an expired producer";
+}
+
+// The latest snapshot is past the log end offset, which a process crash cannot cause. Full recovery starts from an
+// earlier one.
+TEST(LogProducers, snapshot_past_log_end_offset_falls_back_to_earlier_snapshot) {
+  LogWorld world;
+  world.open();
+  ASSERT_TRUE(append(world, test_producer_batch(1, 0)));
+  ASSERT_TRUE(now(world.log->roll()));
+  ASSERT_TRUE(append(world, batch_of(2)));
+  ASSERT_TRUE(now(world.log->roll()));
+  world.log->update_high_watermark(Offset(3));
+  ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
+  ASSERT_TRUE(now(world.log->delete_old_segments()));
+  const Bytes last = batch_of(1);
+  ASSERT_TRUE(append(world, last));
+  ASSERT_TRUE(now(world.log->take_producer_snapshot()));
+  world.crash();
+  world.environment.disk.files.at(world.path("00000000000000000003.log"))->bytes.clear();
+  reopen_after(world, true, Offset(1), Offset(1));
+  ASSERT_EQ(world.log->log_end_offset(), Offset(3));
+  const auto retry = append(world, test_producer_batch(1, 0));
+  ASSERT_TRUE(retry) << retry.error().message;
+  EXPECT_TRUE(retry->is_duplicate);
+}
+
+// A transaction version 2 marker bumps the producer epoch (KIP-890). Truncating the marker must undo the bump.
+TEST(LogProducers, truncating_marker_reverts_epoch_bump) {
+  LogWorld world;
+  world.open();
+  ASSERT_TRUE(append(world, batch_of(1)));
+  ASSERT_TRUE(append(world, test_producer_batch(2, 0, true)));
+  end_transaction(world, true, 2);
+  ASSERT_TRUE(now(world.log->take_producer_snapshot()));
+  ASSERT_TRUE(now(world.log->truncate_to(Offset(1))));
+  EXPECT_EQ(world.log->producers().find(producer), nullptr);
+  const auto retry = append(world, test_producer_batch(2, 0, true));
+  ASSERT_TRUE(retry) << retry.error().message;
+  EXPECT_EQ(retry->first_offset, Offset(1));
+}
+
+TEST(LogProducers, sequence_reset_within_epoch_discards_earlier_batches) {
+  LogWorld world;
+  world.open();
+  ASSERT_TRUE(append(world, test_producer_batch(2, 0)));
+  ASSERT_TRUE(append(world, test_producer_batch(2, 2)));
+  ASSERT_TRUE(now(world.log->roll()));
+  // Let the producer expire.
+  world.crash();
+  LogOptions options = world.options();
+  world.environment.clock_ms += 1000;
+  options.producers.producer_id_expiration_ms = 1;
+  options.had_clean_shutdown = true;
+  options.recovery_point = Offset(4);
+  world.open(std::move(options));
+  ASSERT_EQ(world.log->producers().find(producer), nullptr);
+  ASSERT_TRUE(append(world, test_producer_batch(2, 0)));
+  reopen_after(world, false, Offset(4), Offset(0));
+  const auto next = append(world, test_producer_batch(2, 2));
+  ASSERT_TRUE(next) << next.error().message;
+  EXPECT_FALSE(next->is_duplicate) << "mistaken for a duplicate of an older batch and dropped";
+}
+
+// The snapshot shows an open transaction, but its records were deleted and its marker was compacted away before the
+// crash.
+TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_offset) {
+  LogWorld world;
+  world.config.is_compacted = true;
+  world.config.delete_retention_ms = 0;
+  world.open();
+  ASSERT_TRUE(append(world, test_producer_batch(2, 0, true)));
+  ASSERT_TRUE(now(world.log->roll()));  // writes a snapshot
+  end_transaction(world, false, 2);
+  ASSERT_TRUE(append(world, test_producer_batch(1, 0, false, 1)));
+  ASSERT_TRUE(now(world.log->roll()));
+  ASSERT_TRUE(append(world, batch_of(1)));
+  world.log->update_high_watermark(Offset(5));
+  ASSERT_TRUE(now(world.log->delete_records_before(Offset(2))));
+  ASSERT_TRUE(now(world.log->delete_old_segments()));
+  for (int round = 0; round < 3; ++round) {
+    world.environment.clock_ms += 1000;
+    ASSERT_TRUE(
+        now(clean_log(*world.log, {.first_dirty = Offset(2), .first_uncleanable = Offset(4)}, CleaningOptions{})));
+  }
+  ASSERT_EQ(world.log->last_stable_offset(), Offset(5));
+  world.crash();
+  std::erase_if(world.environment.disk.files, [](const auto& file) { return file.first.ends_with("4.snapshot"); });
+  reopen_after(world, false, Offset(2), Offset(2));
+  EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a completed transaction blocks the last stable offset";
+}
+
+// Afterwards, no record reaches the log end offset or the log start offset. Startup must not mistake this for lost
+// flushed data.
+TEST(LogProducers, mid_batch_truncation_is_not_corruption) {
+  for (const bool is_clean : {true, false}) {
+    LogWorld world;
+    world.open();
+    ASSERT_TRUE(append(world, batch_of(2)));
+    ASSERT_TRUE(append(world, batch_of(4)));
+    world.log->update_high_watermark(Offset(3));
+    ASSERT_TRUE(now(world.log->delete_records_before(Offset(3))));
+    ASSERT_TRUE(now(world.log->truncate_to(Offset(4))));
+    ASSERT_TRUE(now(world.log->flush()));
+    EXPECT_EQ(world.log->recovery_point(), Offset(2));
+    EXPECT_EQ(world.log->durable_end_offset(), Offset(4));
+    if (is_clean) ASSERT_TRUE(now(world.log->close()));
+    world.crash();
+    world.reopen(is_clean, Offset(2), Offset(3));
+    EXPECT_TRUE(world.report.corruption.empty()) << world.report.corruption.front();
+    EXPECT_EQ(world.log->log_start_offset(), Offset(3));
+    EXPECT_EQ(world.log->log_end_offset(), Offset(3));
+  }
+}
+
+TEST(LogProducers, tail_cache_does_not_serve_aborted_records) {
+  for (const bool is_commit : {true, false}) {
+    TailCache cache;
+    LogWorld world;
+    world.open();
+    world.log->set_tail_cache(&cache);
+    ASSERT_TRUE(append(world, test_producer_batch(3, 0, true)));
+    end_transaction(world, is_commit, 1);
+    world.log->update_high_watermark(Offset(4));
+    EXPECT_EQ(world.log->read_tail(Offset(0), 1000, ReadIsolation::committed).has_value(), is_commit);
+  }
+}
+
+}  // namespace
+}  // namespace moldau::storage::test

@@ -1,0 +1,174 @@
+// The read path maps an offset to a file range. Nothing is copied, and only batch headers are parsed. Bytes are
+// verified the first time they are read after the log is opened (log_corruption.cc).
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "runtime/shard.h"
+#include "storage/log/log.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using runtime::FilePtr;
+using runtime::task;
+
+bool Log::is_removed(const SegmentPtr& segment) const {
+  if (MOLDAU_MUTANT("removed-segment-taken-for-damage")) return false;
+  return segment->is_deleted() || !contains_segment(state_.segments, segment);
+}
+
+task<log_result<Log::OffsetMetadata>> Log::resolve(OffsetMetadata metadata) {
+  if (metadata.segment_base != no_offset) co_return metadata;
+  if (metadata.offset == end_.offset) co_return end_;
+  for (SegmentPtr segment = floor_segment(state_.segments, metadata.offset); segment != nullptr;
+       segment = higher_segment(state_.segments, segment->base_offset())) {
+    auto found = co_await find_for_reader(segment, metadata.offset);
+    const CorruptRange* corrupt_range = found ? nullptr : segment->trust().corrupt_range_at(metadata.offset);
+    if (!found && corrupt_range == nullptr && is_removed(segment)) continue;
+    if (!found && corrupt_range == nullptr) co_return fail(std::move(found.error()));
+    if (found && !*found) continue;
+    metadata.segment_base = segment->base_offset();
+    metadata.position = corrupt_range != nullptr ? corrupt_range->begin : (*found)->position;
+    co_return metadata;
+  }
+  co_return end_;
+}
+
+task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_one_batch, ReadIsolation isolation) {
+  const ReadRequest request{from, max_bytes, min_one_batch, isolation};
+  while (true) {
+    if (is_offline()) co_return fail(state_.options.health->offline_error());
+    if (from < state_.log_start)
+      co_return fail(
+          Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is below the log start offset of {}-{} ({})",
+                                                            from, topic(), partition(), state_.log_start)));
+    if (from > end_.offset)
+      co_return fail(
+          Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is beyond the log end offset of {}-{} ({})",
+                                                            from, topic(), partition(), end_.offset)));
+    const uint64_t swaps = swaps_;
+    auto read = co_await read_once(request);
+    // Compaction may have replaced a segment that we read, possibly merging several, so retry.
+    if (swaps_ != swaps) continue;
+    if (!read) co_return fail(std::move(read.error()));
+    if (*read) co_return std::move(**read);
+    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();  // let the file change finish
+  }
+}
+
+std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation isolation) {
+  if (is_offline() || from < state_.log_start || from > end_.offset) return std::nullopt;
+  const Offset limit = reader_limit(isolation).offset;
+  if (from >= limit) return Bytes();
+  if (tail_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
+  // The tail is in the active segment, and so are the markers of its transactions. The cache cannot list aborted
+  // transactions, so use the file if there may be any.
+  if (isolation == ReadIsolation::committed && active().transactions().may_have_entries() &&
+      !MOLDAU_MUTANT("tail-shows-aborted-records"))
+    return std::nullopt;
+  Bytes records = tail_cache_->read(tail_, from, limit, max_bytes, now_ms());
+  return records.empty() ? std::nullopt : std::optional(std::move(records));
+}
+
+// Returns the upper bound for reads at this isolation level. Its file position may be unresolved.
+Log::OffsetMetadata& Log::reader_limit(ReadIsolation isolation) {
+  if (isolation == ReadIsolation::log_end) return end_;
+  const bool is_limited_by_lso =
+      isolation == ReadIsolation::committed && first_unstable_ && *first_unstable_ < high_watermark_.offset;
+  return is_limited_by_lso ? first_unstable_metadata_ : high_watermark_;
+}
+
+// Returns null if a segment changed concurrently and the read must be retried.
+task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& request) {
+  ReadInfo info;
+  info.log_start_offset = state_.log_start;
+  info.high_watermark = high_watermark_.offset;
+  info.last_stable_offset = last_stable_offset();
+  info.log_end_offset = end_.offset;
+  OffsetMetadata& cached_limit = reader_limit(request.isolation);
+  OffsetMetadata limit = cached_limit;
+  if (request.from >= limit.offset || (request.max_bytes == 0 && !request.min_one_batch)) co_return info;
+  if (limit.segment_base == no_offset) {
+    auto resolved = co_await resolve(limit);
+    if (!resolved) co_return fail(handle_error(std::move(resolved.error())));
+    limit = *resolved;
+    if (cached_limit.offset == limit.offset) cached_limit = limit;
+  }
+  for (SegmentPtr segment = floor_segment(state_.segments, request.from);
+       segment != nullptr && segment->base_offset() <= limit.segment_base;
+       segment = higher_segment(state_.segments, segment->base_offset())) {
+    auto found = co_await find_for_reader(segment, request.from);
+    if (found && *found && distrust_for_read(*segment, **found, request.max_bytes))
+      found = co_await find_for_reader(segment, request.from);
+    if (!found) co_return read_failed(segment, request, info, std::move(found.error()));
+    if (!*found) continue;
+    const uint32_t end = segment->base_offset() == limit.segment_base ? limit.position : segment->size_bytes();
+    auto is_current = co_await read_from(segment, **found, end, request, info);
+    if (!is_current) co_return read_failed(segment, request, info, std::move(is_current.error()));
+    if (!*is_current) co_return std::nullopt;
+    break;
+  }
+  co_return info;
+}
+
+// Retention and truncation rename files without waiting for readers. The resulting read errors are not disk failures.
+log_result<std::optional<ReadInfo>> Log::read_failed(const SegmentPtr& segment, const ReadRequest& request,
+                                                     const ReadInfo& info, Error error) const {
+  if (!is_removed(segment)) return fail(handle_error(std::move(error)));
+  if (request.from < state_.log_start)
+    return fail(Error(ErrorCode::offset_out_of_range,
+                      fmt::format("offset {} of {}-{} was deleted during the read; the log start offset is {}",
+                                  request.from, topic(), partition(), state_.log_start)));
+  ReadInfo empty_read = info;  // the segment was replaced; the next read finds the new one
+  empty_read.file = nullptr;
+  empty_read.size_bytes = 0;
+  return empty_read;
+}
+
+// Fills `info` with the range that starts at `batch` and ends no later than `end`. Returns false if the segment
+// changed.
+task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchLocation batch, uint32_t end, const ReadRequest& request,
+                                      ReadInfo& info) {
+  const uint32_t read_size = request.min_one_batch ? std::max(request.max_bytes, batch.size_bytes) : request.max_bytes;
+  const uint32_t position = batch.position;
+  info.is_first_batch_incomplete = read_size < batch.size_bytes;
+  info.position = position;
+  info.first_batch_offset = batch.base_offset;
+  info.size_bytes = position < end ? std::min(end - position, read_size) : 0;
+  if (info.size_bytes == 0) co_return true;
+  SegmentTrust& trust = segment->trust();
+  bool is_checked = trust.is_verified(position, position + info.size_bytes);
+  if (MOLDAU_MUTANT("served-without-check")) is_checked = true;
+  if (!is_checked) {
+    MOLDAU_CO_CHECK(co_await ensure_verified(segment, position, position + info.size_bytes));
+    if (!trust.is_verified(position, position + batch.size_bytes)) co_return false;
+    info.size_bytes = std::min(info.size_bytes, trust.intact_end(position, segment->size_bytes()) - position);
+  }
+  MOLDAU_CO_TRY(info.file, co_await segment->log_file());
+  if (request.isolation != ReadIsolation::committed) co_return true;
+  MOLDAU_CO_CHECK(co_await collect_aborted(request.from, segment, info));
+  // A transaction index that was just renamed looks nonexistent, which would expose aborted records. Retry in that
+  // case.
+  co_return !is_removed(segment) || MOLDAU_MUTANT("retention-shows-aborted-records");
+}
+
+task<log_result<>> Log::collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info) {
+  const auto may_have_aborted = [](const auto& entry) { return entry.second->transactions().may_have_entries(); };
+  if (std::none_of(state_.segments.lower_bound(segment->base_offset()), state_.segments.end(), may_have_aborted))
+    co_return log_result<>{};
+  MOLDAU_CO_TRY(const std::optional<Offset> bound,
+                co_await segment->upper_bound_offset(static_cast<uint32_t>(info.position), info.size_bytes));
+  const SegmentPtr next = higher_segment(state_.segments, segment->base_offset());
+  const Offset upper = bound ? *bound : next != nullptr ? next->base_offset() : end_.offset;
+  std::vector<AbortedTransaction> aborted;
+  for (; segment != nullptr; segment = higher_segment(state_.segments, segment->base_offset())) {
+    MOLDAU_CO_TRY(const bool is_complete, co_await collect_aborted_of(segment, from, upper, aborted));
+    if (is_complete) break;
+  }
+  info.aborted.reserve(aborted.size());
+  for (const AbortedTransaction& transaction : aborted)
+    info.aborted.push_back({transaction.producer_id, transaction.first_offset});
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

@@ -1,0 +1,254 @@
+#include "storage/log/log_repair.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "protocol/control_record.h"
+#include "protocol/legacy_batch.h"
+#include "storage/segment/segment_reader.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using protocol::RecordBatchHeader;
+using runtime::FilePtr;
+using runtime::task;
+
+namespace {
+
+constexpr uint32_t read_block_bytes = 256 << 10;
+constexpr uint64_t repair_chunk_bytes = 4 << 20;
+
+Error repair_corruption_error(std::string message) { return Error(ErrorCode::corrupt_message, std::move(message)); }
+
+bool is_abort_marker(ByteView batch, const RecordBatchHeader& header) {
+  if (header.magic != 2 || !header.is_control()) return false;
+  protocol::RecordIterator records(batch);
+  const auto record = records.next();
+  return record && *record != nullptr && (*record)->key &&
+         protocol::control_record_type(*(*record)->key) == protocol::ControlRecordType::abort;
+}
+
+// The offset range to fetch from the other replica.
+struct RepairRange {
+  Offset begin;
+  Offset end;
+  bool may_have_gaps = false;  // gaps left by compaction
+};
+
+// Writes the replacement segment.
+class SegmentRewriter {
+ public:
+  SegmentRewriter(Log& log, const RepairOptions& options, Segment& output)
+      : log_(log), options_(options), output_(output), next_(output.base_offset()) {}
+
+  [[nodiscard]] uint64_t bytes_copied() const { return bytes_copied_; }
+
+  // Copies complete batches from a local segment, verifying their CRCs again.
+  task<log_result<>> copy_intact(SegmentPtr from, uint32_t begin, uint32_t end) {
+    if (begin == end) co_return log_result<>{};
+    MOLDAU_CO_TRY(FilePtr file, co_await from->log_file());
+    SegmentReader reader(std::move(file), begin, end, read_block_bytes);
+    while (true) {
+      log_result<uint64_t> bytes_read;
+      co_await log_.environment().run_off_shard([&] {
+        bytes_read = reader.read_batches(
+            [&](ByteView batch) -> log_result<bool> {
+              MOLDAU_CHECK(add_batch(batch, protocol::read_header_any_magic(batch)));
+              return true;
+            },
+            [](uint64_t bytes) { return bytes >= repair_chunk_bytes; });
+      });
+      MOLDAU_CO_TRY(const uint64_t bytes, std::move(bytes_read));
+      if (bytes == 0) co_return log_result<>{};
+      MOLDAU_CO_CHECK(co_await write());
+    }
+  }
+
+  // Returns false if the other replica has compacted some of the offsets away, or if the repair was stopped.
+  task<log_result<bool>> copy_from_replica(RepairRange range) {
+    for (Offset next = range.begin; next < range.end;) {
+      if (options_.should_stop && options_.should_stop()) co_return false;
+      MOLDAU_CO_TRY(const ReplicaRecords records, co_await options_.read(next));
+      const Offset before = next;
+      bool is_past_end = records.batches.empty() && records.end >= range.end;
+      protocol::BatchCursor cursor(records.batches);
+      while (!is_past_end) {
+        const auto batch = cursor.next();
+        if (!batch) co_return fail(repair_corruption_error(batch.error().message));
+        if (!*batch) break;
+        MOLDAU_CO_TRY(const Offset first, first_offset_of((*batch)->bytes));
+        is_past_end = first >= range.end;
+        if (is_past_end) break;
+        if (first > next && !range.may_have_gaps) co_return false;
+        MOLDAU_CO_TRY(next, add_fetched_batch((*batch)->bytes, first, range.end, records.aborted));
+      }
+      if (is_past_end && next < range.end) {
+        if (!range.may_have_gaps) co_return false;
+        next = range.end;
+      }
+      if (next == before)
+        co_return fail(Error(ErrorCode::offset_not_available,
+                             fmt::format("offset {} is not yet available on the source replica", next)));
+      MOLDAU_CO_CHECK(co_await write());
+    }
+    co_return true;
+  }
+
+  // Builds the transaction index from those of the replaced segments and from the fetched abort markers.
+  task<log_result<>> finish(const std::vector<SegmentPtr>& replaced) {
+    std::vector<AbortedTransaction> aborted;
+    for (const SegmentPtr& segment : replaced) {
+      MOLDAU_CO_TRY(const std::vector<AbortedTransaction> indexed, co_await segment->read_aborted());
+      aborted.insert(aborted.end(), indexed.begin(), indexed.end());
+    }
+    for (const AbortedTransaction& copied : copied_aborted_)
+      if (std::ranges::find(aborted, copied.last_offset, &AbortedTransaction::last_offset) == aborted.end())
+        aborted.push_back(copied);
+    std::ranges::sort(aborted, {}, &AbortedTransaction::last_offset);
+    for (const AbortedTransaction& transaction : aborted) co_await output_.append_aborted(transaction);
+    co_return log_result<>{};
+  }
+
+ private:
+  static log_result<Offset> first_offset_of(ByteView batch) {
+    if (!protocol::is_crc_valid_any_magic(batch) && !MOLDAU_MUTANT("repaired-with-unchecked-batches"))
+      return fail(repair_corruption_error("the source replica returned a batch with a CRC mismatch"));
+    const auto first = protocol::first_offset_any_magic(batch);
+    if (!first) return fail(repair_corruption_error(first.error().message));
+    return *first;
+  }
+
+  // Returns the offset after the batch.
+  log_result<Offset> add_fetched_batch(ByteView batch, Offset first, Offset end,
+                                       const std::vector<AbortedRange>& aborted) {
+    const RecordBatchHeader header = protocol::read_header_any_magic(batch);
+    if (first < next_ || header.last_offset() >= end)
+      return fail(repair_corruption_error(
+          fmt::format("the fetched batch with offsets {} to {} overlaps intact batches of this replica", first,
+                      header.last_offset())));
+    if (is_abort_marker(batch, header)) {
+      std::optional<Offset> transaction_start;
+      for (const AbortedRange& range : aborted)
+        if (range.producer_id == header.producer_id && range.first_offset < header.base_offset)
+          transaction_start = std::max(transaction_start.value_or(range.first_offset), range.first_offset);
+      // The last stable offset only lets an index scan stop early. Too low a value is slower but still correct.
+      if (transaction_start)
+        copied_aborted_.push_back({header.producer_id, *transaction_start, header.base_offset, *transaction_start});
+    }
+    MOLDAU_CHECK(add_batch(batch, header));
+    bytes_copied_ += batch.size();
+    return header.next_offset();
+  }
+
+  log_result<> add_batch(ByteView batch, const RecordBatchHeader& header) {
+    if (header.last_offset() < next_ || header.leader_epoch < epoch_)
+      return fail(repair_corruption_error(
+          fmt::format("the batch with last offset {} and leader epoch {} cannot follow offset {} with leader epoch {}",
+                      header.last_offset(), header.leader_epoch, next_ - 1, epoch_)));
+    if (!output_.can_hold(header.last_offset()) ||
+        uint64_t{output_.size_bytes()} + bytes_.size() + batch.size() > INT32_MAX)
+      return fail(Error(ErrorCode::record_list_too_large,
+                        fmt::format("the records from offset {} to {} do not fit into one segment",
+                                    output_.base_offset(), header.last_offset())));
+    next_ = header.next_offset();
+    epoch_ = header.leader_epoch;
+    bytes_.insert(bytes_.end(), batch.begin(), batch.end());
+    headers_.push_back(header);
+    return {};
+  }
+
+  task<log_result<>> write() {
+    if (headers_.empty()) co_return log_result<>{};
+    const ByteView parts[] = {bytes_};
+    MOLDAU_CO_CHECK(co_await output_.append(parts, headers_, log_.config()));
+    bytes_.clear();
+    headers_.clear();
+    co_return log_result<>{};
+  }
+
+  Log& log_;
+  const RepairOptions& options_;
+  Segment& output_;
+  Bytes bytes_;  // not written yet
+  std::vector<RecordBatchHeader> headers_;
+  Offset next_;  // the offset after the last batch added
+  LeaderEpoch epoch_ = no_leader_epoch;
+  std::vector<AbortedTransaction> copied_aborted_;
+  uint64_t bytes_copied_ = 0;
+};
+
+class Repair {
+ public:
+  Repair(Log& log, const RepairOptions& options) : log_(log), options_(options) {}
+
+  task<log_result<RepairOutcome>> run() {
+    const std::vector<QuarantinedRange> quarantined = log_.quarantined();
+    if (quarantined.empty()) co_return std::move(outcome_);
+    if (quarantined.back().first_offset >= log_.active_base_offset()) MOLDAU_CO_CHECK(co_await log_.roll());
+    const Offset end = log_.active_base_offset();
+    const std::vector<SegmentPtr> segments = log_.segments_between(Offset(0), end);
+    outcome_.was_replaced = log_.config().is_compacted && !MOLDAU_MUTANT("compacted-replicas-mixed");
+    for (const SegmentPtr& segment : segments)
+      if (!outcome_.was_replaced && segment->trust().has_corruption())
+        MOLDAU_CO_CHECK(co_await replace({segment}, end));
+    if (outcome_.was_replaced) MOLDAU_CO_CHECK(co_await replace(segments, end));
+    const std::vector<QuarantinedRange> remaining = log_.quarantined();
+    for (const QuarantinedRange& range : quarantined)
+      if (std::ranges::find(remaining, range.first_offset, &QuarantinedRange::first_offset) == remaining.end())
+        outcome_.repaired.push_back(range);
+    co_return std::move(outcome_);
+  }
+
+ private:
+  // Replaces the segments with a single new one, unless the log has changed or the repair was stopped.
+  task<log_result<>> replace(std::vector<SegmentPtr> replaced, Offset end) {
+    MOLDAU_CO_TRY(SegmentPtr output, co_await log_.make_cleaned_segment(replaced.front()->base_offset()));
+    SegmentRewriter rewriter(log_, options_, *output);
+    log_result<bool> written;
+    if (outcome_.was_replaced)
+      written =
+          co_await rewriter.copy_from_replica({std::max(output->base_offset(), log_.log_start_offset()), end, true});
+    else
+      written = co_await write_repaired(replaced.front(), rewriter);
+    if (written && *written)
+      if (auto finished = co_await rewriter.finish(replaced); !finished) written = fail(std::move(finished.error()));
+    if (!written || !*written) {
+      co_await log_.discard_cleaned_segment(std::move(output));
+      if (!written) co_return fail(std::move(written.error()));
+      co_return log_result<>{};
+    }
+    MOLDAU_CO_TRY(const bool is_swapped, co_await log_.swap_in(std::move(output), std::move(replaced)));
+    if (is_swapped) outcome_.bytes_copied += rewriter.bytes_copied();
+    co_return log_result<>{};
+  }
+
+  task<log_result<bool>> write_repaired(SegmentPtr segment, SegmentRewriter& rewriter) {
+    const std::vector<CorruptRange> corrupt_ranges = segment->trust().corrupt_ranges();
+    uint32_t intact_from = 0;
+    for (const CorruptRange& range : corrupt_ranges) {
+      MOLDAU_CO_CHECK(co_await rewriter.copy_intact(segment, intact_from, range.begin));
+      intact_from = range.end;
+      const Offset begin = std::max(range.first_offset, log_.log_start_offset());
+      MOLDAU_CO_TRY(const bool is_complete, co_await rewriter.copy_from_replica({begin, range.end_offset}));
+      // The log used to be compacted, so fall back to replacing all closed segments.
+      if (!is_complete) outcome_.was_replaced = !options_.should_stop || !options_.should_stop();
+      if (!is_complete) co_return false;
+    }
+    MOLDAU_CO_CHECK(co_await rewriter.copy_intact(segment, intact_from, segment->size_bytes()));
+    co_return true;
+  }
+
+  Log& log_;
+  const RepairOptions& options_;
+  RepairOutcome outcome_;
+};
+
+}  // namespace
+
+task<log_result<RepairOutcome>> repair_log(Log& log, const RepairOptions& options) {
+  Repair repair(log, options);
+  co_return co_await repair.run();
+}
+
+}  // namespace moldau::storage

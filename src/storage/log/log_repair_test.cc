@@ -1,0 +1,276 @@
+// Repair restores corrupt batches from another replica and changes nothing else.
+#include "storage/log/log_repair.h"
+
+#include <gtest/gtest.h>
+
+#include <random>
+
+#include "base/log.h"
+#include "base/rounds_for_test.h"
+#include "protocol/record_batch.h"
+#include "storage/log/log_for_test.h"
+#include "storage/segment/segment_verification.h"
+
+namespace moldau::storage::test {
+namespace {
+
+using protocol::ErrorCode;
+using runtime::task;
+
+struct QuietLog {
+  QuietLog() { set_log_level(LogLevel::off); }
+  ~QuietLog() { set_log_level(level); }
+  LogLevel level = log_level();
+};
+
+// A fake replica that serves its batches up to `end`.
+struct OtherReplica {
+  std::map<Offset, Bytes> batches;  // by base offset
+  std::vector<AbortedRange> aborted;
+  Offset end;
+  size_t batches_per_fetch = 2;
+
+  task<log_result<ReplicaRecords>> read(Offset from) const {
+    ReplicaRecords records{.aborted = aborted, .end = end};
+    auto at = batches.upper_bound(from);
+    if (at != batches.begin() && protocol::read_batch_header(std::prev(at)->second).last_offset() >= from) --at;
+    for (size_t i = 0; i < batches_per_fetch && at != batches.end() && at->first < end; ++i, ++at)
+      add(records.batches, at->second);
+    return runtime::ready(log_result<ReplicaRecords>(std::move(records)));
+  }
+};
+
+std::map<Offset, Bytes> batches_of(Log& log) {
+  std::map<Offset, Bytes> found;
+  for (Offset next = log.log_start_offset(); next < log.log_end_offset();) {
+    const auto read = now(log.read(next, 1 << 20, true, ReadIsolation::log_end));
+    EXPECT_TRUE(read) << read.error().message;
+    if (!read || !read->file) break;
+    const Bytes bytes = bytes_of(*read);
+    protocol::BatchCursor cursor(bytes);
+    for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
+      found[(*batch)->base_offset] = Bytes((*batch)->bytes.begin(), (*batch)->bytes.end());
+      next = protocol::read_batch_header((*batch)->bytes).next_offset();
+    }
+  }
+  return found;
+}
+
+// A log with three segments, and an identical second replica.
+struct RepairWorld {
+  const QuietLog quiet;
+  LogWorld world;
+  OtherReplica other;
+  std::vector<Offset> bases;
+
+  explicit RepairWorld(uint64_t seed = 1) {
+    std::mt19937_64 random(seed);
+    world.config.index_interval_bytes = 300;
+    world.open();
+    for (int segment = 0; segment < 3; ++segment) {
+      if (segment > 0) EXPECT_TRUE(now(world.log->roll()));
+      for (int i = 0; i < 12; ++i)
+        EXPECT_TRUE(append(world, batch_of(1 + static_cast<int>(random() % 5), 1'750'000'000'000 + i), segment));
+    }
+    for (const SegmentInfo& segment : world.log->segments()) bases.push_back(segment.base_offset);
+    other = {.batches = batches_of(*world.log), .aborted = {}, .end = world.log->log_end_offset()};
+  }
+  Bytes& file(Offset base, FileKind kind = FileKind::log) {
+    return world.environment.disk.bytes_of(file_path("/data/t-0", base, kind));
+  }
+  [[nodiscard]] bool is_in_leader_epoch(Offset base, size_t byte) const {
+    size_t position = 0;
+    auto at = other.batches.find(base);
+    for (; byte >= position + at->second.size(); ++at) position += at->second.size();
+    return byte >= position + 12 && byte < position + 16;
+  }
+  // Shuts down, lets `inject` modify the files, restarts, and verifies every segment.
+  template <class Inject>
+  void corrupt(Inject inject) {
+    const Offset end = world.log->log_end_offset();
+    ASSERT_TRUE(now(world.log->flush()));
+    ASSERT_TRUE(now(world.log->close()));
+    world.log.reset();
+    inject();
+    world.reopen(true, end, Offset(0), end);
+    verify_all();
+  }
+  void verify_all() {
+    for (const SegmentPtr& segment : world.log->segments_between(Offset(0), world.log->log_end_offset()))
+      ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
+  }
+  log_result<RepairOutcome> repair() {
+    return now(repair_log(*world.log, {.read = [this](Offset from) { return other.read(from); }, .should_stop = {}}));
+  }
+};
+
+TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
+  for (uint64_t seed = 0; seed < rounds_for_test(300) && !testing::Test::HasFailure(); ++seed) {
+    std::mt19937_64 random(seed);
+    RepairWorld fixture(seed);
+    const Offset base = fixture.bases[seed % 3];
+    SCOPED_TRACE(fmt::format("seed {}, segment {}", seed, base));
+    fixture.corrupt([&] {
+      Bytes& bytes = fixture.file(base);
+      // The end of the last segment is read when the log is opened.
+      const size_t size = base == fixture.bases.back() ? bytes.size() / 2 : bytes.size();
+      for (uint64_t i = 0; i < 1 + seed % 3; ++i) {
+        const size_t at = random() % size;
+        if (fixture.is_in_leader_epoch(base, at)) continue;  // no checksum covers it
+        if (i == 0 && seed % 5 == 0 && base != fixture.bases.back())
+          bytes.resize(at);
+        else if (at < bytes.size())
+          bytes[at] ^= std::byte{1} << (random() % 8);
+      }
+    });
+    const auto outcome = fixture.repair();
+    ASSERT_TRUE(outcome) << outcome.error().message;
+    EXPECT_FALSE(outcome->was_replaced);
+    fixture.verify_all();
+    EXPECT_TRUE(fixture.world.log->quarantined().empty());
+    const std::map<Offset, Bytes> repaired_batches = batches_of(*fixture.world.log);
+    ASSERT_EQ(repaired_batches.size(), fixture.other.batches.size());
+    for (const auto& [offset, batch] : fixture.other.batches)
+      EXPECT_TRUE(equal(repaired_batches.at(offset), batch)) << offset.value();
+    // The repair is durable: the log is intact after a restart.
+    const Offset end = fixture.world.log->log_end_offset();
+    fixture.world.crash();
+    fixture.world.reopen(false, end, Offset(0), end);
+    fixture.verify_all();
+    EXPECT_TRUE(fixture.world.log->quarantined().empty());
+    EXPECT_EQ(batches_of(*fixture.world.log).size(), fixture.other.batches.size());
+  }
+}
+
+TEST(LogRepair, leaves_log_unchanged_if_source_replica_is_unusable) {
+  const auto flip = [](Bytes& bytes, size_t at) { bytes[at] ^= std::byte{1}; };
+  struct Case {
+    const char* name;
+    std::function<void(OtherReplica&, Offset)> inject_fault;
+  };
+  const Case cases[] = {
+      {"not committed yet", [](OtherReplica& other, Offset at) { other.end = at; }},
+      {"also corrupt", [&](OtherReplica& other, Offset at) { flip(other.batches.at(at), 65); }},
+      {"different leader epoch",
+       [](OtherReplica& other, Offset at) { protocol::patch_leader_epoch(other.batches.at(at), LeaderEpoch(7)); }},
+      {"extends past the corrupt range",
+       [](OtherReplica& other, Offset at) {
+         other.batches[at] = batch_of(9, 1'750'000'000'000, {.base_offset = at, .leader_epoch = LeaderEpoch(1)});
+       }},
+  };
+  for (const Case& test_case : cases) {
+    SCOPED_TRACE(test_case.name);
+    RepairWorld fixture;
+    const Offset base = fixture.bases[1];
+    fixture.corrupt([&] { flip(fixture.file(base), 65); });
+    ASSERT_EQ(fixture.world.log->quarantined().size(), 1U);
+    const Bytes before = fixture.file(base);
+    test_case.inject_fault(fixture.other, base);
+    EXPECT_FALSE(fixture.repair());
+    EXPECT_EQ(fixture.world.log->quarantined().size(), 1U);
+    EXPECT_TRUE(equal(fixture.file(base), before));
+    EXPECT_FALSE(
+        fixture.world.environment.disk.files.contains(file_path("/data/t-0", base, FileKind::log, FileStage::cleaned)));
+  }
+}
+
+Bytes keyed(std::string_view key, std::optional<std::string_view> value) {
+  protocol::BatchBuilder builder(protocol::BatchOptions{});
+  builder.append(1'750'000'000'000, as_bytes(key), value ? std::optional(as_bytes(*value)) : std::nullopt);
+  return builder.finish();
+}
+
+// This replica still has an old value of `a`, and its tombstone is corrupt. The other replica has dropped both.
+TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
+  for (const bool was_formerly_compacted : {false, true}) {
+    const QuietLog quiet;
+    LogWorld world;
+    world.config.is_compacted = !was_formerly_compacted;
+    world.open();
+    for (const Bytes& batch : {keyed("a", "old"), keyed("b", "value"), keyed("a", std::nullopt), keyed("c", "value")})
+      ASSERT_TRUE(append(world, batch));
+    ASSERT_TRUE(now(world.log->roll()));
+    ASSERT_TRUE(append(world, keyed("d", "value")));
+    const std::map<Offset, Bytes> written = batches_of(*world.log);
+    const OtherReplica other{.batches = {{Offset(1), written.at(Offset(1))}, {Offset(3), written.at(Offset(3))}},
+                             .aborted = {},
+                             .end = Offset(5)};
+    const size_t tombstone = written.at(Offset(0)).size() + written.at(Offset(1)).size();
+    world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log))[tombstone + 65] ^= std::byte{1};
+    const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
+    ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
+    ASSERT_EQ(world.log->quarantined().size(), 1U);
+    const auto outcome =
+        now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}}));
+    ASSERT_TRUE(outcome) << outcome.error().message;
+    EXPECT_TRUE(outcome->was_replaced);
+    std::vector<Offset> remaining;
+    for (const auto& [offset, batch] : batches_of(*world.log)) remaining.push_back(offset);
+    EXPECT_EQ(remaining, (std::vector<Offset>{Offset(1), Offset(3), Offset(4)}));
+  }
+}
+
+// This replica has dropped an old value of `a` and its tombstone; the other one still has both.
+TEST(LogRepair, fetches_tombstone_together_with_deleted_value) {
+  const QuietLog quiet;
+  LogWorld world;
+  world.config.is_compacted = true;
+  world.open();
+  for (const Bytes& batch :
+       {keyed("a", "old"), keyed("b", "value"), keyed("c", "value"), keyed("a", std::nullopt), keyed("d", "value")})
+    ASSERT_TRUE(append(world, batch));
+  ASSERT_TRUE(now(world.log->roll()));
+  ASSERT_TRUE(append(world, keyed("e", "value")));
+  const OtherReplica other{.batches = batches_of(*world.log), .aborted = {}, .end = Offset(6)};
+  ASSERT_TRUE(now(world.log->flush()));
+  ASSERT_TRUE(now(world.log->close()));
+  world.log.reset();
+  Bytes compacted = other.batches.at(Offset(1));
+  compacted[65] ^= std::byte{1};
+  add(compacted, other.batches.at(Offset(2)));
+  add(compacted, other.batches.at(Offset(4)));
+  world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::log)) = compacted;
+  world.reopen(true, Offset(6), Offset(0), Offset(6));
+  ASSERT_TRUE(now(world.log->verify_segment(world.log->segments_between(Offset(0), Offset(1)).front(), {})));
+  ASSERT_EQ(world.log->quarantined().size(), 1U);
+  ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}})));
+  EXPECT_EQ(batches_of(*world.log).size(), 6U);
+}
+
+// Recovery could not read the corrupt abort marker, so the rebuilt transaction index lacks that transaction.
+TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
+  const QuietLog quiet;
+  LogWorld world;
+  world.open();
+  const protocol::BatchOptions in_transaction{
+      .producer_id = ProducerId(9), .producer_epoch = ProducerEpoch(0), .base_sequence = 0, .is_transactional = true};
+  ASSERT_TRUE(append(world, batch_of(2, 1'750'000'000'000, in_transaction)));
+  protocol::BatchBuilder marker(
+      {.producer_id = ProducerId(9), .producer_epoch = ProducerEpoch(0), .is_transactional = true, .is_control = true});
+  marker.append(1'750'000'000'000, from_hex("00000000"), from_hex("000000000001"));
+  Bytes bytes = marker.finish();
+  LeaderAppend marker_append{.records = bytes, .leader_epoch = LeaderEpoch(0), .origin = AppendOrigin::coordinator};
+  ASSERT_TRUE(now(world.log->append_as_leader(marker_append)));
+  ASSERT_TRUE(now(world.log->roll()));
+  ASSERT_TRUE(append(world, batch_of(1)));
+  world.log->update_high_watermark(Offset(4));
+  const OtherReplica other{
+      .batches = batches_of(*world.log), .aborted = {{ProducerId(9), Offset(0)}}, .end = Offset(4)};
+  ASSERT_TRUE(now(world.log->flush()));
+  ASSERT_TRUE(now(world.log->close()));
+  world.log.reset();
+  const std::string file = file_path("/data/t-0", Offset(0), FileKind::log);
+  world.environment.disk.bytes_of(file)[other.batches.at(Offset(0)).size() + 65] ^= std::byte{1};
+  world.environment.disk.files.erase(file_path("/data/t-0", Offset(0), FileKind::transaction_index));
+  world.reopen(true, Offset(4), Offset(0), Offset(4));
+  const SegmentPtr segment = world.log->segments_between(Offset(0), Offset(1)).front();
+  ASSERT_TRUE(now(world.log->verify_segment(segment, {})));
+  ASSERT_EQ(world.log->quarantined().size(), 1U);
+  ASSERT_TRUE(now(repair_log(*world.log, {.read = [&](Offset from) { return other.read(from); }, .should_stop = {}})));
+  const auto read = now(world.log->read(Offset(0), 1 << 20, true, ReadIsolation::committed));
+  ASSERT_TRUE(read);
+  EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(9), Offset(0)}}));
+}
+
+}  // namespace
+}  // namespace moldau::storage::test

@@ -1,0 +1,179 @@
+// Retention and DeleteRecords: advances the log start offset and deletes old segments.
+#include <cerrno>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/mutant.h"
+#include "storage/log/log.h"
+#include "storage/log/manifest.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using runtime::task;
+
+task<log_result<bool>> Log::delete_records_before(Offset offset) {
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
+  const Locked held(*this, co_await mutex_.lock());
+  if (is_closed_) co_return fail(closed_error());
+  if (offset > high_watermark_.offset)
+    co_return fail(Error(ErrorCode::offset_out_of_range,
+                         fmt::format("cannot advance the log start offset of {}-{} to {}: the high watermark is {}",
+                                     topic(), partition(), offset, high_watermark_.offset)));
+  if (offset <= state_.log_start) co_return false;
+  if (auto moved = co_await advance_log_start(held, offset); !moved)
+    co_return fail(handle_error(std::move(moved.error())));
+  co_return true;
+}
+
+task<log_result<>> Log::advance_log_start(const Held& held, Offset to) {
+  if (to <= state_.log_start) co_return log_result<>{};
+  MOLDAU_ASSERT_MSG(to <= high_watermark_.offset, "the log start offset must not exceed the high watermark");
+  state_.log_start = to;
+  if (MOLDAU_MUTANT("log-start-taken-for-flushed"))
+    state_.durability.open_at(std::max(recovery_point(), to), std::max(durable_end_offset(), to), 0);
+  // Do not advance the recovery point. The deleted records must still be flushed: if a power loss leaves an older log
+  // start offset in the checkpoint, recovery would find them torn and truncate the log there.
+  if (state_.epochs.truncate_from_start(to)) state_.epochs_changed = true;
+  state_.producers.advance_log_start(held, to);
+  update_first_unstable();
+  if (observer_) observer_();  // readers see the new offset before the files are updated
+  co_return co_await state_.write_epochs_if_possible(held);
+}
+
+task<log_result<>> Log::remove_deleted_files(int64_t now_ms) {
+  std::vector<LogState::DeletedFile>& deleted = state_.deleted_files;
+  while (!deleted.empty() && deleted.front().due_ms <= now_ms) {
+    const std::string path = deleted.front().path;
+    deleted.erase(deleted.begin());
+    const auto removed = co_await files().remove(path);
+    if (!removed && removed.error().error_number != ENOENT) co_return fail(handle_error(Error(removed.error())));
+  }
+  co_return log_result<>{};
+}
+
+// Deletes the `count` oldest segments, rolling first if that would leave none. A producer snapshot is flushed
+// beforehand. If the disk is too full for that, the files are removed without waiting for file.delete.delay.ms, and the
+// snapshot is written immediately afterwards.
+task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
+  if (count == 0) co_return 0;
+  if (count == state_.segments.size()) MOLDAU_CO_CHECK(co_await roll(held, end_.offset));
+  MOLDAU_ASSERT(count < state_.segments.size());
+  std::vector<SegmentPtr> removed;
+  auto it = state_.segments.begin();
+  for (size_t i = 0; i < count; ++i, ++it) removed.push_back(it->second);
+  const Offset first_kept = it->first;
+  auto persisted = co_await state_.producers.persist_before_deletion(held, first_kept);
+  const bool is_full = !persisted && persisted.error().is_disk_full();
+  if (!persisted && !is_full) co_return fail(std::move(persisted.error()));
+  MOLDAU_CO_CHECK(co_await advance_log_start(held, first_kept));
+  state_.durability.on_removal(first_kept);
+  MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, held, removed));
+  MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
+  MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(held, removed));
+  if (is_full) {
+    MOLDAU_CO_CHECK(co_await remove_deleted_files(INT64_MAX));
+    if (persisted = co_await state_.producers.persist_before_deletion(held, first_kept); !persisted) {
+      if (!persisted.error().is_transient()) co_return fail(std::move(persisted.error()));
+      log_warning("{}: cannot write a producer snapshot after deleting segments: {}", directory(),
+                  persisted.error().message);
+    }
+    MOLDAU_CO_CHECK(co_await state_.write_epochs_if_possible(held));
+  }
+  if (has_corruption_) has_corruption_ = !quarantined().empty();
+  co_await state_.write_manifest(held);
+  co_return static_cast<int>(count);
+}
+
+task<log_result<int>> Log::delete_old_segments() {
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
+  const Locked held(*this, co_await mutex_.lock());
+  if (is_closed_) co_return 0;
+  auto deleted = co_await delete_old_segments(held);
+  if (!deleted) co_return fail(handle_error(std::move(deleted.error())));
+  co_return *deleted;
+}
+
+task<log_result<int>> Log::delete_old_segments(const Held& held) {
+  MOLDAU_CO_TRY(int deleted, co_await delete_below_log_start(held));
+  if (!config().has_delete_policy) co_return deleted;
+  if (config().retention_bytes >= 0) {
+    MOLDAU_CO_TRY(const int by_size, co_await delete_by_size(held));
+    deleted += by_size;
+  }
+  if (config().retention_ms >= 0) {
+    MOLDAU_CO_TRY(const int by_age, co_await delete_by_age(held));
+    deleted += by_age;
+  }
+  co_return deleted;
+}
+
+// Segments are deleted oldest first, and only if they are entirely below the high watermark. This keeps the log start
+// offset from passing the high watermark.
+bool Log::may_be_deleted(SegmentMap::const_iterator it) const {
+  const auto next = std::next(it);
+  const bool is_active = next == state_.segments.end();
+  if (is_active && end_.offset == it->first) return false;  // an empty active segment cannot be rolled
+  return high_watermark_.offset >= (is_active ? end_.offset : next->first);
+}
+
+bool Log::may_expire(SegmentMap::const_iterator it) const {
+  if (!may_be_deleted(it)) return false;
+  if (MOLDAU_MUTANT("retention-deletes-waiting-records")) return true;
+  const auto next = std::next(it);
+  return !config().is_schedule || (next == state_.segments.end() ? end_.offset : next->first) <= released_before_;
+}
+
+task<log_result<int>> Log::delete_below_log_start(const Held& held) {
+  size_t count = 0;
+  for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_be_deleted(it); ++it, ++count) {
+    const auto next = std::next(it);
+    if (next == state_.segments.cend() || next->first > state_.log_start) break;
+  }
+  if (count > 0) log_info("{}: deleting {} segments below log start offset {}", directory(), count, state_.log_start);
+  co_return co_await delete_prefix(held, count);
+}
+
+task<log_result<int>> Log::delete_by_size(const Held& held) {
+  auto excess = static_cast<int64_t>(size_bytes()) - config().retention_bytes;
+  if (excess < 0) co_return 0;
+  // Unlike Apache Kafka, exclude uncommitted bytes. They may still be truncated, so they must not displace committed
+  // records.
+  if (const Offset committed = high_watermark_.offset;
+      committed < end_.offset && !MOLDAU_MUTANT("retention-counts-uncommitted-bytes")) {
+    for (const SegmentPtr& segment : segments_between(committed, end_.offset)) {
+      MOLDAU_CO_TRY(const uint32_t committed_bytes, co_await segment->position_near(committed));
+      excess -= segment->size_bytes() - committed_bytes;
+    }
+  }
+  size_t count = 0;
+  for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
+    int64_t min_excess = it->second->size_bytes();
+    if (MOLDAU_MUTANT("retention-one-segment-too-many")) min_excess = 1;
+    if (excess < min_excess) break;
+    excess -= it->second->size_bytes();
+  }
+  if (count > 0)
+    log_info("{}: deleting {} segments to enforce retention.bytes {}", directory(), count, config().retention_bytes);
+  co_return co_await delete_prefix(held, count);
+}
+
+task<log_result<int>> Log::delete_by_age(const Held& held) {
+  int64_t retention_ms = config().retention_ms;
+  if (MOLDAU_MUTANT("retention-too-early")) retention_ms /= 2;
+  const int64_t now = state_.options.expiry_now_ms();
+  size_t count = 0;
+  for (auto it = state_.segments.cbegin(); it != state_.segments.cend() && may_expire(it); ++it, ++count) {
+    const SegmentPtr segment = it->second;
+    MOLDAU_CO_TRY(int64_t largest_ms, co_await segment->largest_timestamp_ms());
+    if (MOLDAU_MUTANT("retention-by-time-of-file")) {
+      MOLDAU_CO_TRY(largest_ms, co_await segment->modified_ms());
+    }
+    if (now - largest_ms <= retention_ms) break;
+  }
+  if (count > 0)
+    log_info("{}: deleting {} segments older than retention.ms {}", directory(), count, config().retention_ms);
+  co_return co_await delete_prefix(held, count);
+}
+
+}  // namespace moldau::storage

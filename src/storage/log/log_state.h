@@ -1,0 +1,92 @@
+// LogState holds the persistent parts of a log: segments, leader epochs, producer state and flush progress.
+//
+// LogLoader builds it from a partition directory. It is then owned by the Log, which adds runtime state (high
+// watermark, readers, background work). Used only on the log's shard. Functions that take a Held modify files or the
+// segment map, and require the log's mutex.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/leader_epochs.h"
+#include "runtime/signal.h"
+#include "storage/durability.h"
+#include "storage/log/log_types.h"
+#include "storage/log/producer_history.h"
+#include "storage/open_files.h"
+#include "storage/segment/segment_map.h"
+
+namespace moldau::storage {
+
+struct LogState {
+  using Held = runtime::Mutex::Guard;
+  struct DeletedFile {
+    int64_t due_ms = 0;
+    std::string path;
+  };
+
+  explicit LogState(LogOptions log_options) : options(std::move(log_options)), producers(options, segments) {}
+  LogState(const LogState&) = delete;
+
+  [[nodiscard]] const std::string& directory() const { return options.directory; }
+  [[nodiscard]] const LogConfig& config() const { return options.config; }
+  [[nodiscard]] runtime::FileSystem& files() const { return options.environment->files(); }
+  // Opens a file without caching the handle.
+  [[nodiscard]] runtime::task<runtime::io_result<runtime::FilePtr>> open_file(std::string path,
+                                                                              runtime::OpenMode mode) const {
+    return options.open_files->open(std::move(path), mode);
+  }
+  [[nodiscard]] Segment& active() const {
+    MOLDAU_ASSERT(!segments.empty());
+    return *segments.rbegin()->second;
+  }
+
+  // Creates the segment object only, not its files.
+  [[nodiscard]] SegmentPtr make_segment(Offset base_offset, bool has_transaction_index = false) const;
+  // Removes segments from the log. Their files are renamed to `.deleted` and unlinked after file.delete.delay.ms.
+  runtime::task<log_result<>> remove_segments(const Held& held, std::vector<SegmentPtr> removed);
+  runtime::task<log_result<>> delete_snapshots_of(const Held& held, const std::vector<SegmentPtr>& removed);
+  void schedule_file_deletion(const Segment& segment);
+
+  // Writes leader-epoch-checkpoint if `epochs` has changed.
+  runtime::task<log_result<>> write_epochs(const Held& held);
+  // Like write_epochs(), but tolerates transient errors: the next append retries, and startup drops entries below the
+  // log start offset.
+  runtime::task<log_result<>> write_epochs_if_possible(const Held& held);
+
+  // The manifest must be removed before a segment is deleted, replaced or truncated, and rewritten afterwards. It can
+  // be missing or incomplete but never wrong, so it needs no flush.
+  runtime::task<log_result<>> remove_manifest(const Held& held);
+  runtime::task<> write_manifest(const Held& held);
+  // Whether the manifest lacks aborted transactions that recovery after a process crash would not rediscover.
+  [[nodiscard]] bool has_unlisted_aborts() const { return active().summary().aborted != listed_aborted; }
+  // `moldau.end` is trusted only after a process crash, so it needs no flush. A failed write leaves an earlier offset
+  // in it. It must be removed before the log is truncated.
+  runtime::task<> write_end_file(const Held& held, Offset end);
+  runtime::task<log_result<>> remove_end_file(const Held& held);
+  // Returns the CRC of the leader epoch entries that start below `end`.
+  [[nodiscard]] uint32_t epochs_crc(Offset end) const;
+
+  // Records corruption, and logs `reason` unless it repeats the previous one.
+  void record_corruption(LogCorruption found, std::string reason);
+
+  LogOptions options;
+  SegmentMap segments;  // never empty once loaded
+  LeaderEpochs epochs;
+  bool epochs_changed = false;  // since the checkpoint was last written
+  ProducerHistory producers;
+  Durability durability;
+  Offset log_start{0};
+  LogCorruption corruption;
+  std::string corruption_reason;
+  AbortedDigest listed_aborted;  // the manifest's digest for the active segment
+  std::optional<CachedFile> end_file_handle;
+  // The offset range whose batch headers were applied to the producer state without CRC verification after a process
+  // crash.
+  Offset unverified_replay_start{0};
+  Offset unverified_replay_end{0};
+  std::vector<DeletedFile> deleted_files;  // ordered by due time
+};
+
+}  // namespace moldau::storage

@@ -1,0 +1,58 @@
+#include "storage/log/manifest.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "base/log.h"
+#include "base/mutant.h"
+
+namespace moldau::storage {
+
+using runtime::task;
+
+static std::string manifest_path(const LogState& log) { return fmt::format("{}/{}", log.directory(), manifest_file); }
+
+static task<runtime::io_result<>> write_manifest_excluding(LogState& log, std::span<const SegmentPtr> unlisted) {
+  std::vector<SegmentSummary> summaries;
+  for (const auto& [base, segment] : log.segments)
+    if (unlisted.empty() || base < unlisted.front()->base_offset() || base > unlisted.back()->base_offset())
+      summaries.push_back(segment->summary());
+  log.listed_aborted = summaries.back().aborted;
+  const Bytes text = to_bytes(encode_manifest(summaries));
+  // Only the manifest distinguishes compaction gaps from gaps caused by a power loss, so it must be durable.
+  if (log.config().is_compacted && !MOLDAU_MUTANT("manifest-of-compacted-log-unsynced"))
+    co_return co_await runtime::write_file_atomically(log.files(), manifest_path(log), text);
+  MOLDAU_CO_TRY(const runtime::FilePtr file, co_await log.open_file(manifest_path(log), runtime::OpenMode::truncate));
+  const ByteView parts[] = {text};
+  co_return co_await file->write_at(0, parts);
+}
+
+task<log_result<>> LogState::remove_manifest(const Held&) {
+  if (!options.keeps_manifest) co_return log_result<>{};
+  const auto removed = co_await files().remove(manifest_path(*this));
+  if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
+  co_return log_result<>{};
+}
+
+task<> LogState::write_manifest(const Held& held) {
+  if (!options.keeps_manifest) co_return;
+  const auto written = co_await write_manifest_excluding(*this, {});
+  if (written) co_return;
+  if (!Error(written.error()).is_transient()) log_warning("{}", written.error().message());
+  (void)co_await remove_manifest(held);  // it is out of date
+}
+
+task<log_result<>> remove_from_manifest(LogState& log, const runtime::Mutex::Guard& held,
+                                        std::span<const SegmentPtr> segments) {
+  // A log without gaps can be checked without its manifest.
+  const bool is_needed =
+      log.options.keeps_manifest && log.config().is_compacted && !MOLDAU_MUTANT("swap-removes-manifest");
+  if (is_needed && co_await write_manifest_excluding(log, segments)) co_return log_result<>{};
+  co_return co_await log.remove_manifest(held);
+}
+
+task<> record_aborts_in_manifest(LogState& log, const runtime::Mutex::Guard& held) {
+  if (log.has_unlisted_aborts() && !MOLDAU_MUTANT("snapshot-passes-unlisted-aborts")) co_await log.write_manifest(held);
+}
+
+}  // namespace moldau::storage

@@ -1,0 +1,95 @@
+// ProducerHistory is a log's producer state together with the snapshots that restore it at startup.
+//
+// It extends the in-memory ProducerState with the `NNN.snapshot` files in the partition directory, and with log replay
+// for batches that no snapshot covers. Owned by the log and used on its shard. Functions that modify files or state
+// require the log's mutex. See docs/internals/producer-state.md.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "runtime/signal.h"
+#include "storage/log/log_types.h"
+#include "storage/producers/producer_state.h"
+#include "storage/segment/segment_map.h"
+
+namespace moldau::storage {
+
+struct SnapshotProducer;
+
+class ProducerHistory : public ProducerState {
+ public:
+  using Held = runtime::Mutex::Guard;
+
+  // Both arguments are owned by the log and must outlive this object.
+  ProducerHistory(const LogOptions& options, const SegmentMap& segments)
+      : ProducerState(options.producers), options_(options), segments_(segments) {}
+  ProducerHistory(const ProducerHistory&) = delete;
+
+  // --- snapshots ---
+  // Snapshot offsets in ascending order.
+  [[nodiscard]] const std::vector<Offset>& snapshots() const { return snapshots_; }
+  // The most recently written or loaded snapshot, for the seal.
+  [[nodiscard]] SnapshotDigest newest_snapshot() const { return newest_snapshot_; }
+  // Registers a snapshot file found at startup. Call in ascending offset order.
+  void register_snapshot(Offset offset) { snapshots_.push_back(offset); }
+  // Snapshots the current state, unless the latest snapshot is up to date.
+  runtime::task<log_result<>> write_snapshot(const Held& held, bool sync);
+  // Writes an interim (mid-segment) snapshot, so that recovery after a process crash need not replay the whole segment.
+  // Errors are logged.
+  runtime::task<> write_interim_snapshot(const Held& held);
+  runtime::task<log_result<>> remove_snapshot(const Held& held, Offset offset);
+  // Renames the snapshots at the segments' base offsets to `.deleted`, and returns their new paths.
+  runtime::task<log_result<std::vector<std::string>>> delete_snapshots_of(const Held& held,
+                                                                          const std::vector<SegmentPtr>& segments);
+  // Makes the producer state durable before the records below `first_kept` are deleted, so that duplicates of those
+  // records are still detected after a power loss.
+  runtime::task<log_result<>> persist_before_deletion(const Held& held, Offset first_kept);
+
+  // Call after load_snapshot(). Marks the snapshot as interim unless it is at a segment base offset.
+  void mark_snapshot_interim() {
+    if (!segments_.contains(last_snapshot_)) interim_snapshot_ = last_snapshot_;
+  }
+  // Adds the bytes that replaying this batch after a process crash would read.
+  void add_replay_cost(const protocol::RecordBatchHeader& batch);
+  [[nodiscard]] bool is_snapshot_due() const;
+
+  // --- rebuilding ---
+  // Loads the latest readable snapshot and deletes unreadable ones. If there is none, the state starts at `first`.
+  runtime::task<log_result<>> load_snapshot(const Held& held, Offset first);
+  // Rebuilds the state for the log end offset `end`. On corrupt_message, the state is reliable only up to end_offset().
+  runtime::task<log_result<>> rebuild(const Held& held, Offset end, bool after_clean_shutdown);
+  // Replays the segment's batches in [from, end). If `indexes_aborted` is set, also updates its transaction index.
+  runtime::task<log_result<>> replay(const Held& held, SegmentPtr segment, Offset from, Offset end,
+                                     bool indexes_aborted = false);
+
+  // --- log events ---
+  // The log start offset has advanced to `offset`.
+  void advance_log_start(const Held& held, Offset offset);
+  // The log was truncated fully and restarts at `offset`. Drops all producers and snapshots.
+  runtime::task<log_result<>> truncate_fully_and_start_at(const Held& held, Offset offset);
+  // Copies the state from another log that has the same records up to `end`, and snapshots it.
+  runtime::task<log_result<>> copy_from(const Held& held, const ProducerState& other, Offset end);
+
+ private:
+  [[nodiscard]] std::string snapshot_path(Offset offset) const {
+    return file_path(options_.directory, offset, FileKind::producer_snapshot);
+  }
+  [[nodiscard]] runtime::FileSystem& files() const { return options_.environment->files(); }
+  // Returns false if there was no snapshot at `offset`.
+  bool unregister_snapshot(Offset offset);
+  runtime::task<log_result<>> end_cleaned_transaction(ProducerEntry& entry);
+  runtime::task<log_result<>> reload(const Held& held, Offset first, Offset end);
+  void load_producers_below(Offset first, ByteView snapshot);
+
+  const LogOptions& options_;
+  const SegmentMap& segments_;
+  std::vector<Offset> snapshots_;  // ascending
+  Offset last_snapshot_{0};
+  SnapshotDigest newest_snapshot_;
+  bool has_loaded_ = false;                  // the seal applies only to the first load
+  Offset interim_snapshot_ = no_offset;      // mid-segment snapshot; deleted when the next one is written
+  uint64_t replay_cost_since_snapshot_ = 0;  // bytes that a replay would read
+};
+
+}  // namespace moldau::storage

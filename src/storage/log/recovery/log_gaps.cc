@@ -1,0 +1,108 @@
+// Checks for offset gaps between segments after recovery. Compaction leaves legitimate gaps, in which case the segment
+// matches its manifest entry. Any other gap is either a torn tail from a power loss or corruption. See
+// docs/internals/corruption.md.
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "storage/batch_scanner.h"
+#include "storage/log/recovery/log_loader.h"
+
+namespace moldau::storage {
+
+using runtime::FilePtr;
+using runtime::task;
+
+task<log_result<>> LogLoader::check_gaps() {
+  const LogOptions& options = log_.options;
+  for (const SegmentPtr& segment : all_segments(log_.segments)) {
+    const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
+    if (next == nullptr) break;
+    const SegmentSummary* summary = manifest_entry(segment->base_offset());
+    bool matches_manifest =
+        summary != nullptr && summary != &manifest_->back() && summary->size_bytes == segment->size_bytes();
+    // The last listed segment may have grown since the manifest was written. If it is missing, only the gap shows
+    // whether records were lost.
+    if (matches_manifest && summary + 1 == &manifest_->back() && !MOLDAU_MUTANT("last-listed-segment-taken-for-empty"))
+      matches_manifest = summary[1].size_bytes > 0 || log_.segments.contains(summary[1].base_offset);
+    const bool was_recovered = !all_writes_survived() && next->base_offset() >= options.recovery_point;
+    if (matches_manifest || next->base_offset() <= options.log_start_offset ||
+        !(options.keeps_manifest || was_recovered))
+      continue;
+    const auto end = co_await segment->read_next_offset();
+    if (!end || *end >= next->base_offset()) continue;  // unreadable data is quarantined later
+    const std::string message = fmt::format("offsets {} to {} are missing after {}", *end, next->base_offset() - 1,
+                                            segment->path(FileKind::log));
+    if (is_torn_at(*segment, *end)) {
+      log_warning("{}; they were never flushed", message);
+      co_return co_await drop_segments_after(segment->base_offset(), false);
+    }
+    MOLDAU_CO_TRY(const bool is_corruption, co_await is_gap_corruption(segment, next->base_offset()));
+    if (!is_corruption) continue;
+    report_corruption(message, {.from = segment->base_offset()});
+    // Consumers must not silently skip the missing offsets, even if this is the only replica.
+    if (segment->layout().is_dense) segment->layout().end_offset = next->base_offset();
+  }
+  co_return log_result<>{};
+}
+
+// A power loss can drop whole batches from the end of a closed segment while later segments survive.
+bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
+  if (all_writes_survived() || end < std::max(log_.options.recovery_point, written_end_)) return false;
+  if (MOLDAU_MUTANT("lost-end-of-segment-skipped")) return false;
+  const SegmentSummary* summary = manifest_entry(segment.base_offset());
+  if (summary != nullptr && summary->size_bytes > segment.size_bytes()) return true;
+  const bool is_compacted = log_.config().is_compacted;
+  if (segment.layout().is_dense && !is_compacted) return true;
+  // The roll itself may have been interrupted. If later segments contain batches, the gap may predate the crash, so
+  // keep them.
+  const bool is_last_with_records = std::all_of(log_.segments.upper_bound(segment.base_offset()), log_.segments.end(),
+                                                [](const auto& later) { return later.second->size_bytes() == 0; });
+  return is_last_with_records && (!is_compacted || summary != nullptr || may_be_in_first_roll());
+}
+
+bool LogLoader::may_be_in_first_roll() const {
+  return log_.options.seal && !log_.options.had_clean_shutdown && !manifest_ && log_.segments.size() == 2 &&
+         log_.segments.rbegin()->second->size_bytes() == 0;
+}
+
+static task<log_result<bool>> is_dense(SegmentPtr segment) {
+  MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+  SegmentLayout layout = SegmentLayout::of_empty(segment->base_offset());
+  BatchScanner headers(std::move(file), 0, segment->size_bytes());
+  for (ScanStep step = headers.next(); layout.is_dense && (step == ScanStep::batch || step == ScanStep::need_bytes);
+       step = headers.next()) {
+    if (step == ScanStep::need_bytes)
+      MOLDAU_CO_CHECK(co_await headers.fill());
+    else
+      layout.add(headers.header());
+  }
+  co_return layout.is_dense;
+}
+
+task<log_result<bool>> LogLoader::is_gap_corruption(SegmentPtr segment, Offset next_base) {
+  if (MOLDAU_MUTANT("gap-between-segments-believed")) co_return false;
+  const bool is_compacted = log_.config().is_compacted;
+  if (!log_.options.keeps_manifest) co_return segment->layout().is_dense && !is_compacted;
+  if (is_manifest_corrupt_) co_return true;
+  if (manifest_ && manifest_->empty()) co_return false;  // the gaps come from `moldau log salvage`
+  if (!is_compacted) co_return true;                     // false positive if it was once compacted
+  const auto& manifest = manifest_ ? manifest_ : unsealed_manifest_;
+  if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();  // no seal: Kafka wrote this log
+  const auto summary = std::ranges::find(*manifest, segment->base_offset(), &SegmentSummary::base_offset);
+  // A segment before the last listed one is absent from the manifest while it is being replaced.
+  if (summary == manifest->end()) co_return manifest_ && segment->base_offset() > manifest->back().base_offset;
+  if (manifest_) co_return true;
+  // An unsealed manifest still applies unless the log has rolled since, in which case Apache Kafka may have compacted
+  // it.
+  const bool has_listed_size = summary + 1 != manifest->end() && summary->size_bytes == segment->size_bytes();
+  if (log_.active().base_offset() <= manifest->back().base_offset && !MOLDAU_MUTANT("void-manifest-ignored"))
+    co_return !has_listed_size || summary[1].base_offset < next_base;
+  // However, a backup copied over the log also restores its manifest, and leaves a gap before the newer segments. The
+  // two cases can be told apart because compaction rarely removes only the end of a segment.
+  if (has_listed_size || MOLDAU_MUTANT("older-manifest-believed")) co_return false;
+  co_return co_await is_dense(std::move(segment));
+}
+
+}  // namespace moldau::storage

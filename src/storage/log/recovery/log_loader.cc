@@ -1,0 +1,226 @@
+#include "storage/log/recovery/log_loader.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "base/log.h"
+#include "storage/checkpoints.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using runtime::FilePtr;
+using runtime::task;
+
+void LogLoader::report_corruption(std::string message, LogCorruption corruption) {
+  is_manifest_stale_ = true;
+  log_.record_corruption(corruption, message);
+  report_.corruption.push_back(std::move(message));
+}
+
+bool LogLoader::has_file(Offset base_offset, FileKind kind) const {
+  return std::ranges::find(files_, SegmentFileName{base_offset, kind, FileStage::live}) != files_.end();
+}
+
+task<log_result<Offset>> LogLoader::load() {
+  MOLDAU_CO_CHECK(co_await remove_temp_files());
+  MOLDAU_CO_CHECK(co_await read_metadata_files());
+  LogOptions& options = log_.options;
+  options.crashed_without_reboot =
+      options.crashed_without_reboot && !options.had_clean_shutdown && !options.had_failed_flush;
+  MOLDAU_CO_CHECK(co_await read_manifest());
+  MOLDAU_CO_CHECK(co_await read_end_file());
+  MOLDAU_CO_CHECK(co_await open_segments());
+  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
+  if (!options.had_clean_shutdown && !log_.segments.empty())
+    MOLDAU_CO_CHECK(co_await (options.crashed_without_reboot ? recover_after_process_crash() : recover_unflushed()));
+  MOLDAU_CO_CHECK(co_await check_gaps());
+  MOLDAU_CO_TRY(const Offset end, co_await find_log_end_offset());
+  set_offsets(end);
+  if (log_.epochs.truncate_from_end(end)) log_.epochs_changed = true;
+  if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
+  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
+  if (options.seal) check_end(end);
+  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end_file(held_));  // the seal records the loss
+  MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
+  MOLDAU_CO_CHECK(co_await load_producers(end));
+  if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
+  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await refresh_manifest());
+  report_.segments = static_cast<uint32_t>(log_.segments.size());
+  co_return end;
+}
+
+// Returns the log end offset. A log that ends below its log start offset is truncated fully and restarted there.
+// Creates the first segment if there is none.
+task<log_result<Offset>> LogLoader::find_log_end_offset() {
+  const Offset log_start = log_.options.log_start_offset;
+  Offset end = log_start;
+  if (!log_.segments.empty()) {
+    end = found_end_;
+    if (end == no_offset || !log_.options.had_clean_shutdown) {
+      MOLDAU_CO_TRY(end, co_await log_.active().read_next_offset());
+    }
+    if (end < log_start) {
+      // DeleteRecords can move the log start offset past the flushed data, which is harmless. Losing flushed records
+      // above the log start offset is corruption.
+      std::string message = fmt::format(
+          "log end offset {} is below log start offset {}; truncating fully and starting there", end, log_start);
+      if (log_.options.recovery_point > log_start)
+        report_corruption(message + ": segments are missing", {.is_incomplete = true});
+      else
+        log_warning("{}: {}", log_.directory(), message);
+      MOLDAU_CO_CHECK(co_await drop(all_segments(log_.segments)));
+      log_.epochs.clear();
+      log_.epochs_changed = true;
+      end = log_start;
+    }
+  }
+  if (log_.segments.empty()) {
+    SegmentPtr first = log_.make_segment(log_start);
+    MOLDAU_CO_CHECK(co_await first->create());
+    log_.segments.emplace(log_start, std::move(first));
+    log_.producers.clear(log_start);
+  }
+  log_.active().expect_indexes();
+  if (log_.active().size_bytes() == 0) log_.active().layout() = SegmentLayout::of_empty(end);
+  log_.active().layout().end_offset = end;
+  co_return end;
+}
+
+void LogLoader::set_offsets(Offset end) {
+  const LogOptions& options = log_.options;
+  log_.log_start = std::max(options.log_start_offset, log_.segments.begin()->first);
+  const Offset durable_end = options.had_clean_shutdown ? end : std::min(options.recovery_point, end);
+  // The indexes of the segment that ends at the recovery point were rebuilt or only partly flushed. Move the recovery
+  // point back so that this segment is flushed again with the next one. Otherwise a power loss could drop its
+  // transaction index entries after the recovery point has advanced.
+  Offset recovery_point = durable_end;
+  if (!options.had_clean_shutdown) {
+    const SegmentPtr last_flushed = floor_segment(log_.segments, std::max(options.recovery_point - 1, Offset(0)));
+    if (last_flushed != nullptr) recovery_point = std::min(recovery_point, last_flushed->base_offset());
+  }
+  log_.durability.open_at(recovery_point, durable_end, options.now_ms());
+}
+
+// Corruption in an old segment does not prevent serving the rest of the log.
+task<log_result<>> LogLoader::rebuild_producers(Offset end) {
+  // Only Apache Kafka can shut down cleanly without leaving a producer snapshot.
+  auto rebuilt = co_await log_.producers.rebuild(held_, end, log_.options.had_clean_shutdown && !log_.options.seal);
+  if (rebuilt || rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
+  report_corruption(
+      fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message),
+      {.from = log_.producers.end_offset()});
+  log_.producers.set_end_offset(end);
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogLoader::load_producers(Offset end) {
+  // Snapshots that match no segment base offset are strays, except for the latest, which a clean shutdown writes at the
+  // log end offset.
+  std::vector<Offset> strays;
+  for (const Offset snapshot : log_.producers.snapshots())
+    if (!log_.segments.contains(snapshot)) strays.push_back(snapshot);
+  if (!strays.empty() && strays.back() >= log_.active().base_offset()) strays.pop_back();
+  for (const Offset stray : strays) MOLDAU_CO_CHECK(co_await log_.producers.remove_snapshot(held_, stray));
+  if (!log_.options.crashed_without_reboot || log_.producers.end_offset() != end)
+    MOLDAU_CO_CHECK(co_await rebuild_producers(end));
+  else if (log_.producers.is_snapshot_due())
+    co_await log_.producers.write_interim_snapshot(held_);
+  // Producers may retry recovered batches whose responses were lost in the crash, so they must not expire yet.
+  const int64_t now_ms = log_.options.expiry_now_ms();
+  if (!log_.options.had_clean_shutdown)
+    log_.producers.mark_seen_since(std::min(log_.options.recovery_point, log_.active().base_offset()), now_ms);
+  log_.producers.expire(now_ms);
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogLoader::read_metadata_files() {
+  const auto has = [this](std::string_view name) {
+    return std::ranges::find(other_files_, name) != other_files_.end();
+  };
+  const std::string epochs_path = fmt::format("{}/{}", log_.directory(), leader_epoch_file);
+  if (has(leader_epoch_file)) {
+    MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), epochs_path));
+    auto epochs = decode_leader_epochs(text);
+    has_epochs_ = epochs && !text.empty();
+    if (epochs)
+      log_.epochs = std::move(*epochs);
+    else
+      report_corruption(fmt::format("{} cannot be read ({}); rebuilding leader epochs from the record batches",
+                                    epochs_path, epochs.error()));
+  } else {
+    MOLDAU_CO_TRY(const FilePtr file, co_await log_.open_file(epochs_path, runtime::OpenMode::create));
+  }
+
+  const std::string metadata_path = fmt::format("{}/{}", log_.directory(), partition_metadata_file);
+  std::optional<Uuid>& topic_id = log_.options.topic_id;
+  if (!has(partition_metadata_file)) {
+    if (topic_id)
+      MOLDAU_CO_CHECK(
+          co_await runtime::write_file_atomically(log_.files(), metadata_path, encode_partition_metadata(*topic_id)));
+    co_return log_result<>{};
+  }
+  MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), metadata_path));
+  const auto stored = decode_partition_metadata(text);
+  if (!stored)
+    co_return fail(Error(
+        ErrorCode::kafka_storage_error,
+        fmt::format(
+            "{} cannot be read: {}. If the directory belongs to this topic, remove that file and restart the node",
+            metadata_path, stored.error())));
+  if (topic_id && *topic_id != *stored)
+    co_return fail(Error(ErrorCode::inconsistent_topic_id,
+                         fmt::format("{} belongs to topic id {}, not {}", log_.directory(), *stored, *topic_id)));
+  topic_id = *stored;
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogLoader::open_segments() {
+  std::vector<SegmentPtr> without_index;
+  for (const SegmentFileName& name : files_) {
+    if (name.kind == FileKind::producer_snapshot) {
+      log_.producers.register_snapshot(name.base_offset);
+    } else if (name.kind == FileKind::log) {
+      SegmentPtr segment = log_.make_segment(name.base_offset, has_file(name.base_offset, FileKind::transaction_index));
+      MOLDAU_CO_CHECK(co_await segment->open_existing());
+      segment->layout().is_dense = log_.options.is_dense;
+      if (!has_file(name.base_offset, FileKind::offset_index)) without_index.push_back(segment);
+      log_.segments.emplace(name.base_offset, std::move(segment));
+    } else if (!has_file(name.base_offset, FileKind::log)) {
+      log_warning("{}: deleting orphaned index file with no log segment", path(name));
+      MOLDAU_CO_CHECK(co_await log_.files().remove(path(name)));
+    }
+  }
+  for (const SegmentPtr& segment : without_index) {
+    const bool is_last = segment == log_.segments.rbegin()->second;
+    const bool will_be_recovered = !log_.options.had_clean_shutdown &&
+                                   (is_last || (!log_.options.crashed_without_reboot &&
+                                                higher_segment(log_.segments, segment->base_offset())->base_offset() >
+                                                    log_.options.recovery_point));
+    // A segment rolled just before shutdown has no index yet.
+    if (will_be_recovered || segment->size_bytes() == 0) continue;
+    log_error("{} has no offset index; rebuilding it", segment->path(FileKind::log));
+    MOLDAU_CO_TRY(const bool is_complete, co_await segment->rebuild_indexes(log_.config()));
+    if (!is_complete) MOLDAU_CO_CHECK(co_await split(segment));
+  }
+  co_return co_await split_overflowed_segments();
+}
+
+// Segments are not scanned after a clean shutdown, so check those whose successor's base offset is too far away for a
+// relative index offset. They may have an offset overflow, which would make compaction fail.
+task<log_result<>> LogLoader::split_overflowed_segments() {
+  std::vector<SegmentPtr> candidates;
+  for (auto at = log_.segments.begin(); log_.options.had_clean_shutdown && at != log_.segments.end(); ++at) {
+    const auto next = std::next(at);
+    if (next != log_.segments.end() && at->second->overflows_index(next->first - 1)) candidates.push_back(at->second);
+  }
+  for (const SegmentPtr& segment : candidates) {
+    MOLDAU_CO_TRY(const std::vector<Piece> pieces, co_await pieces_of(segment));
+    const bool has_overflow =
+        pieces.size() > 1 || (!pieces.empty() && pieces.front().base_offset != segment->base_offset());
+    if (has_overflow) MOLDAU_CO_CHECK(co_await split(segment));
+  }
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

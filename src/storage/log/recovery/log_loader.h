@@ -1,0 +1,119 @@
+// LogLoader loads a partition directory into a LogState when the log is opened.
+//
+// It follows the same steps in the same order as Kafka's LogLoader, so that each can open a directory left by the
+// other: clean up after interrupted deletion and compaction, open segments, recover unflushed segments, handle a log
+// start offset past the log end offset, and load leader epochs and producer state. Where Kafka would truncate corrupt
+// records that had been flushed, Moldau keeps them or sets them aside, and reports them. See
+// docs/internals/recovery.md.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "storage/log/log_state.h"
+
+namespace moldau::storage {
+
+class LogLoader {
+ public:
+  using Held = runtime::Mutex::Guard;
+
+  // `held` is the lock on the Log that owns `log`.
+  LogLoader(LogState& log, LoadReport& report, const Held& held) : log_(log), report_(report), held_(held) {}
+  // Returns the log end offset.
+  runtime::task<log_result<Offset>> load();
+
+ private:
+  // log_temp_files.cc
+  runtime::task<log_result<>> remove_temp_files();
+  runtime::task<log_result<>> finish_swaps(const std::vector<SegmentFileName>& swaps);
+  runtime::task<log_result<>> read_metadata_files();
+  runtime::task<log_result<>> open_segments();
+  runtime::task<log_result<Offset>> find_log_end_offset();
+  void set_offsets(Offset end);
+  runtime::task<log_result<>> load_producers(Offset end);
+  runtime::task<log_result<>> rebuild_producers(Offset end);
+  runtime::task<log_result<>> recover_unflushed();
+  // Returns a segment that must be split before recovery restarts, or null if recovery is complete.
+  runtime::task<log_result<SegmentPtr>> recover_until_overflow();
+  // `truncated`: an invalid tail and all later segments were removed. `overflowed`: recovery stopped at an index offset
+  // overflow.
+  enum class RecoveryOutcome : uint8_t { intact, truncated, overflowed };
+  // Recovers the segment starting at the batch boundary `from`. Batches below the producer state's end offset are not
+  // applied to it again.
+  runtime::task<log_result<RecoveryOutcome>> recover(SegmentPtr segment, Segment::ResumePoint from);
+  // log_gaps.cc: offset gaps between segments. `end` is the offset after the last record of `segment`.
+  runtime::task<log_result<>> check_gaps();
+  [[nodiscard]] bool is_torn_at(Segment& segment, Offset end) const;
+  runtime::task<log_result<bool>> is_gap_corruption(SegmentPtr segment, Offset next_base);
+  // The first manifest is written after the second segment is created.
+  [[nodiscard]] bool may_be_in_first_roll() const;
+  // log_tail_recovery.cc: recovery after a process crash without a reboot. Reads only the tail of the last segment.
+  runtime::task<log_result<>> recover_after_process_crash();
+  runtime::task<log_result<RecoveryOutcome>> recover_tail(SegmentPtr last);
+  runtime::task<log_result<Segment::ResumePoint>> scan_headers(SegmentPtr last, Segment::ResumePoint from);
+  // log_seal_check.cc: validates the files against the manifest and the seal.
+  runtime::task<log_result<>> read_manifest();
+  runtime::task<log_result<>> read_end_file();
+  runtime::task<log_result<>> check_segments();
+  runtime::task<log_result<>> check_transaction_index(SegmentPtr segment, std::optional<AbortedDigest> expected,
+                                                      bool may_have_more);
+  void apply_layout(Segment& segment, const SegmentSummary* summary, bool may_have_grown);
+  void report_missing_segments();
+  void check_without_manifest();
+  runtime::task<log_result<>> check_sealed_end();
+  void recover_from(Offset offset, const std::string& reason);
+  runtime::task<log_result<>> check_epochs(Offset end);
+  // Returns the offset from which the batches and the leader epoch history may diverge, or null if they agree.
+  runtime::task<log_result<std::optional<Offset>>> find_epoch_mismatch(Offset end);
+  runtime::task<log_result<>> rebuild_epochs_below(Offset offset);
+  void check_end(Offset end);
+  runtime::task<log_result<>> refresh_manifest();
+  [[nodiscard]] const SegmentSummary* manifest_entry(Offset base_offset) const;
+  // Whether every write of the previous run survived, on disk or in the page cache.
+  [[nodiscard]] bool all_writes_survived() const {
+    return log_.options.had_clean_shutdown || log_.options.crashed_without_reboot;
+  }
+
+  // log_rewrite.cc: rewrites data that may not have reached the disk because of a failed flush.
+  runtime::task<log_result<>> rewrite_unflushed(Offset end);
+  runtime::task<log_result<>> rewrite(SegmentPtr segment);
+  runtime::task<log_result<>> replay_recovered_batch(SegmentPtr segment, const protocol::RecordBatchHeader& batch,
+                                                     ByteView bytes);
+  void record_epoch(const protocol::RecordBatchHeader& batch);
+  runtime::task<log_result<>> set_aside(SegmentPtr segment, uint32_t from_position);
+  runtime::task<log_result<>> drop_segments_after(Offset base_offset, bool set_aside);
+  runtime::task<log_result<>> drop(const std::vector<SegmentPtr>& segments);
+  // log_split.cc: splits a segment with an index offset overflow.
+  struct Piece {
+    Offset base_offset;
+    uint32_t begin = 0;  // position in the segment file
+    uint32_t end = 0;
+  };
+  runtime::task<log_result<>> split(SegmentPtr segment);
+  runtime::task<log_result<>> split_overflowed_segments();
+  runtime::task<log_result<std::vector<Piece>>> pieces_of(SegmentPtr segment);
+  runtime::task<log_result<>> write_piece(SegmentPtr from, Piece piece);
+  [[nodiscard]] std::string path(const SegmentFileName& name) const {
+    return file_path(log_.directory(), name.base_offset, name.kind, name.stage);
+  }
+  [[nodiscard]] bool has_file(Offset base_offset, FileKind kind) const;
+  void report_corruption(std::string message, LogCorruption corruption = {});
+
+  LogState& log_;
+  LoadReport& report_;
+  const Held& held_;
+  std::vector<std::string> other_files_;                          // names of non-segment files
+  std::vector<SegmentFileName> files_;                            // live files, sorted by base offset
+  std::optional<std::vector<SegmentSummary>> manifest_;           // null if there is no trusted manifest
+  std::optional<std::vector<SegmentSummary>> unsealed_manifest_;  // no seal ties it to the previous run
+  Offset recorded_end_{0};                                        // from `moldau.end`
+  Offset written_end_{0};                                         // the previous run wrote at least up to here
+  std::optional<Offset> recover_from_;                            // set if data derived from the records is corrupt
+  Offset found_end_ = no_offset;                                  // cached log end offset after a clean shutdown
+  bool has_epochs_ = false;                                       // the leader epoch checkpoint was readable
+  bool is_manifest_stale_ = false;
+  bool is_manifest_corrupt_ = false;
+};
+
+}  // namespace moldau::storage

@@ -1,0 +1,197 @@
+// Log recovery. Data after the recovery point may have reached the disk only partially, so it is read in full, verified
+// and reindexed. A torn tail is truncated. Data below the recovery point was flushed and is never discarded.
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "protocol/legacy_batch.h"
+#include "runtime/shard.h"
+#include "storage/log/recovery/log_loader.h"
+#include "storage/producers/prepared_append.h"
+
+namespace moldau::storage {
+
+using runtime::FilePtr;
+using runtime::task;
+
+task<log_result<>> LogLoader::recover_unflushed() {
+  // Splitting a segment changes the set of segments to recover, so start over after each split.
+  while (true) {
+    report_.segments_recovered = 0;
+    MOLDAU_CO_TRY(const SegmentPtr overflowed, co_await recover_until_overflow());
+    if (overflowed == nullptr) co_return log_result<>{};
+    MOLDAU_CO_CHECK(co_await split(overflowed));
+  }
+}
+
+task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
+  // The segment that ends at the recovery point may have been rolled just before the crash, with its records flushed
+  // but not its last index entries. Recover it too.
+  const Offset first_unflushed = std::max(log_.options.recovery_point - 1, Offset(0));
+  const std::vector<SegmentPtr> unflushed = segments_between(log_.segments, first_unflushed, Offset(INT64_MAX));
+  if (unflushed.empty()) co_return SegmentPtr();
+  // Restore the producer state up to the first unflushed segment.
+  MOLDAU_CO_CHECK(co_await rebuild_producers(unflushed.front()->base_offset()));
+  for (const SegmentPtr& segment : unflushed) {
+    ++report_.segments_recovered;
+    MOLDAU_CO_CHECK(co_await segment->reset_indexes());
+    MOLDAU_CO_TRY(const RecoveryOutcome outcome, co_await recover(segment, {segment->base_offset(), 0}));
+    if (outcome == RecoveryOutcome::overflowed) co_return segment;
+    MOLDAU_CO_CHECK(co_await log_.producers.write_snapshot(held_, true));
+    if (outcome == RecoveryOutcome::truncated) break;
+  }
+  co_return SegmentPtr();
+}
+
+task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segment, Segment::ResumePoint from) {
+  const Offset flushed_below = std::max(log_.options.recovery_point, written_end_);
+  const Offset producer_state_end = log_.producers.end_offset();
+  MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+  const uint32_t size_bytes = segment->size_bytes();
+  BatchScanner scanner(file, from.position, size_bytes, ScanDepth::whole_batches);
+  Offset next = from.base_offset;
+  uint32_t valid_bytes = from.position;
+  bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-believes-base-offsets");
+  std::string reason = "the file ends inside a batch";
+  while (true) {
+    const ScanStep step = scanner.next();
+    if (step == ScanStep::need_bytes) {
+      MOLDAU_CO_CHECK(co_await scanner.fill());
+      // Yield so that a long recovery does not starve other work on the shard.
+      if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
+      continue;
+    }
+    if (step == ScanStep::corrupt) {
+      reason = scanner.corruption();
+      const NewerBatch* newer = scanner.newer_batch(next);
+      if (newer != nullptr && segment->can_hold(newer->offset))
+        co_return fail(newer_format_error(segment->path(FileKind::log), *newer));
+    }
+    if (step != ScanStep::batch) break;
+    const protocol::RecordBatchHeader& batch = scanner.header();
+    // A compressed magic 0 or 1 message carries only its last offset, which looks like a gap.
+    if (is_dense && batch.magic < 2 && batch.codec() != protocol::Codec::none &&
+        protocol::is_crc_valid_any_magic(scanner.bytes()))
+      is_dense = segment->layout().is_dense = false;
+    const bool is_in_order =
+        batch.last_offset_delta >= 0 && (is_dense ? batch.base_offset == next : batch.base_offset >= next);
+    if (is_in_order && segment->overflows_index(batch.last_offset())) co_return RecoveryOutcome::overflowed;
+    if (!is_in_order || !segment->can_hold(batch.last_offset())) {
+      reason = fmt::format("batch has offsets {} to {}, expected next offset {}", batch.base_offset,
+                           batch.last_offset(), next);
+      break;
+    }
+    if (!protocol::is_crc_valid_any_magic(scanner.bytes()) && !MOLDAU_MUTANT("crc-unchecked-in-recovery")) {
+      reason = fmt::format("CRC mismatch in the batch at offset {}", batch.base_offset);
+      // After a process crash, only the last batch in the file can be torn.
+      const bool may_be_torn = !log_.options.crashed_without_reboot || scanner.next_position() == size_bytes;
+      if (batch.last_offset() >= flushed_below && may_be_torn) break;
+      report_corruption(fmt::format("{} in {}; keeping the corrupt batch because it is not a torn write", reason,
+                                    segment->path(FileKind::log)),
+                        {.from = next});
+    } else if (batch.has_producer_id() && batch.base_offset >= producer_state_end) {
+      MOLDAU_CO_CHECK(co_await replay_recovered_batch(segment, batch, scanner.bytes()));
+    }
+    record_epoch(batch);
+    MOLDAU_CO_CHECK(co_await segment->index_recovered(batch, valid_bytes, log_.config()));
+    next = batch.next_offset();
+    log_.producers.set_end_offset(std::max(next, producer_state_end));
+    log_.producers.add_replay_cost(batch);
+    valid_bytes = static_cast<uint32_t>(scanner.next_position());
+  }
+  MOLDAU_CO_CHECK(co_await segment->finish_recovery());
+  log_.producers.set_end_offset(std::max(log_.producers.end_offset(), next));
+  segment->layout().end_offset = std::max(segment->layout().end_offset, next);
+  if (valid_bytes == size_bytes || MOLDAU_MUTANT("torn-tail-kept")) co_return RecoveryOutcome::intact;
+  MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
+
+  if (next < flushed_below) {
+    report_corruption(
+        fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}), although the log was flushed "
+                    "up to offset {}; they are set aside",
+                    size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, reason, flushed_below),
+        {.is_incomplete = true});
+    MOLDAU_CO_CHECK(co_await set_aside(segment, valid_bytes));
+    MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), true));
+  } else {
+    log_warning("{}: truncating {} unflushed bytes at offset {}: {}", segment->path(FileKind::log),
+                size_bytes - valid_bytes, next, reason);
+    // Drop later segments first. Otherwise a power loss could leave them after a truncated segment that looks intact.
+    MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), false));
+  }
+  report_.bytes_truncated += size_bytes - valid_bytes;
+  MOLDAU_CO_CHECK(co_await segment->truncate_file(valid_bytes));
+  // Without a sync, the torn tail could reappear after the next power loss, and recovery would then drop all segments
+  // rolled since.
+  if (!MOLDAU_MUTANT("torn-tail-cut-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
+  co_return RecoveryOutcome::truncated;
+}
+
+task<log_result<>> LogLoader::replay_recovered_batch(SegmentPtr segment, const protocol::RecordBatchHeader& batch,
+                                                     ByteView bytes) {
+  ProducerAppend producer = log_.producers.prepare(batch.producer_id, AppendOrigin::replication);
+  MOLDAU_CO_TRY(const auto completed, apply_producer_batch(producer, batch, bytes, -1));
+  log_.producers.apply(producer);
+  if (!completed) co_return log_result<>{};
+  if (completed->is_aborted)
+    co_await segment->append_aborted({completed->producer_id, completed->first_offset, completed->last_offset,
+                                      log_.producers.last_stable_offset(*completed)});
+  log_.producers.complete(*completed);
+  co_return log_result<>{};
+}
+
+void LogLoader::record_epoch(const protocol::RecordBatchHeader& batch) {
+  const auto latest = log_.epochs.latest();
+  // Moldau checkpoints each leader epoch before writing its first batch. Prefer the checkpoint, because the batch CRC
+  // does not cover the leader epoch field.
+  if (log_.options.seal && has_epochs_) return;
+  if (batch.leader_epoch > log_.options.leader_epoch) return;
+  if (batch.leader_epoch <= no_leader_epoch || (latest && batch.leader_epoch <= latest->epoch)) return;
+  log_.epochs.assign(batch.leader_epoch, batch.base_offset);
+  log_.epochs_changed = true;
+}
+
+// Copies the unreadable remainder of a segment to a `.damaged` file, which both Moldau and Kafka ignore.
+task<log_result<>> LogLoader::set_aside(SegmentPtr segment, uint32_t from_position) {
+  MOLDAU_CO_TRY(FilePtr from, co_await segment->log_file());
+  const std::string path = fmt::format("{}.{}.damaged", segment->path(FileKind::log), from_position);
+  MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path, runtime::OpenMode::truncate));
+  Bytes block(256 * 1024);
+  for (uint64_t position = from_position; position < segment->size_bytes(); position += block.size()) {
+    MOLDAU_CO_TRY(const size_t bytes_read, co_await from->read_at(position, block));
+    const ByteView parts[] = {ByteView(block).first(bytes_read)};
+    MOLDAU_CO_CHECK(co_await to->write_at(position - from_position, parts));
+  }
+  MOLDAU_CO_CHECK(co_await to->sync());
+  MOLDAU_CO_CHECK(co_await log_.files().sync_directory(log_.directory()));
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_copies) {
+  std::vector<SegmentPtr> dropped;
+  for (auto at = log_.segments.upper_bound(base_offset); at != log_.segments.end(); ++at) dropped.push_back(at->second);
+  for (const SegmentPtr& segment : dropped) {
+    if (keep_copies && segment->size_bytes() > 0) {
+      report_corruption(fmt::format("{} follows unreadable records; it is set aside", segment->path(FileKind::log)));
+      MOLDAU_CO_CHECK(co_await set_aside(segment, 0));
+    } else if (segment->size_bytes() > 0) {
+      log_warning("{}: deleting {} bytes that follow a torn segment", segment->path(FileKind::log),
+                  segment->size_bytes());
+    }
+    report_.bytes_truncated += segment->size_bytes();
+    ++report_.segments_dropped;
+  }
+  co_return co_await drop(dropped);
+}
+
+// The deletion must be durable. Otherwise a power loss could restore segments that follow or overlap new records.
+task<log_result<>> LogLoader::drop(const std::vector<SegmentPtr>& segments) {
+  if (segments.empty()) co_return log_result<>{};
+  MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
+  MOLDAU_CO_CHECK(co_await log_.remove_segments(held_, segments));
+  MOLDAU_CO_CHECK(co_await log_.delete_snapshots_of(held_, segments));
+  MOLDAU_CO_CHECK(co_await log_.files().sync_directory(log_.directory()));
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

@@ -1,0 +1,132 @@
+// When a log is opened, segments whose offsets overflow the 32-bit relative index offset are split. Compaction in Kafka
+// before 2.0 could create such segments (KAFKA-6264). Records are copied unchanged.
+//
+// The steps are the same as for compaction, so a crash at any point leaves either the old segment or all the new ones.
+// Each piece is written as `.cleaned`, and the pieces are renamed to `.swap` from last to first. Then the old segment
+// is deleted and the pieces are renamed into place (see remove_temp_files in log_temp_files.cc).
+#include <algorithm>
+#include <cerrno>
+
+#include "base/log.h"
+#include "protocol/legacy_batch.h"
+#include "runtime/shard.h"
+#include "storage/log/recovery/log_loader.h"
+
+namespace moldau::storage {
+
+using runtime::FilePtr;
+using runtime::task;
+
+namespace {
+
+constexpr size_t copy_block_bytes = 256 * 1024;
+
+// Returns the first offset of the scanner's current batch. A legacy compressed batch stores it only in its inner
+// messages.
+log_result<Offset> first_offset(const BatchScanner& scanner) {
+  const auto offset = protocol::first_offset_any_magic(scanner.bytes());
+  if (!offset) return fail(Error(protocol::ErrorCode::corrupt_message, offset.error().message));
+  return *offset;
+}
+
+}  // namespace
+
+task<log_result<std::vector<LogLoader::Piece>>> LogLoader::pieces_of(SegmentPtr segment) {
+  std::vector<Piece> pieces;
+  MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+  BatchScanner scanner(file, 0, segment->size_bytes(), ScanDepth::whole_batches);
+  while (true) {
+    const ScanStep step = scanner.next();
+    if (step == ScanStep::need_bytes) {
+      MOLDAU_CO_CHECK(co_await scanner.fill());
+      if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
+      continue;
+    }
+    if (step != ScanStep::batch) break;
+    const Offset last = scanner.header().last_offset();
+    if (pieces.empty() && segment->can_hold(last)) {
+      pieces.push_back({segment->base_offset(), 0, 0});
+    } else if (pieces.empty() || last - pieces.back().base_offset > INT32_MAX) {
+      MOLDAU_CO_TRY(const Offset first, first_offset(scanner));
+      pieces.push_back({first, static_cast<uint32_t>(scanner.position()), 0});
+    }
+    pieces.back().end = static_cast<uint32_t>(scanner.next_position());
+  }
+  // Unreadable trailing bytes stay in the last piece, where recovery deals with them.
+  if (!pieces.empty()) pieces.back().end = segment->size_bytes();
+  co_return pieces;
+}
+
+task<log_result<>> LogLoader::write_piece(SegmentPtr from, Piece piece) {
+  MOLDAU_CO_TRY(FilePtr source, co_await from->log_file());
+  const SegmentFileName name{piece.base_offset, FileKind::log, FileStage::cleaned};
+  MOLDAU_CO_TRY(const FilePtr to, co_await log_.open_file(path(name), runtime::OpenMode::truncate));
+  Bytes block(copy_block_bytes);
+  for (uint64_t at = piece.begin; at < piece.end;) {
+    const MutableByteView chunk = MutableByteView(block).first(std::min<uint64_t>(block.size(), piece.end - at));
+    MOLDAU_CO_TRY(const size_t bytes_read, co_await source->read_at(at, chunk));
+    if (bytes_read < chunk.size()) co_return fail(Error(runtime::IoError{EIO, "read", source->path()}));
+    const ByteView parts[] = {chunk};
+    MOLDAU_CO_CHECK(co_await to->write_at(at - piece.begin, parts));
+    at += bytes_read;
+    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
+  }
+  MOLDAU_CO_CHECK(co_await to->sync());
+  MOLDAU_CO_TRY(const runtime::FileStatus status, co_await log_.files().status(from->path(FileKind::log)));
+  MOLDAU_CO_CHECK(co_await log_.files().set_modified_ms(path(name), status.modified_ms));
+  co_return log_result<>{};
+}
+
+task<log_result<>> LogLoader::split(SegmentPtr segment) {
+  runtime::FileSystem& files = log_.files();
+  MOLDAU_CO_TRY(std::vector<Piece> pieces, co_await pieces_of(segment));
+  MOLDAU_ASSERT_MSG(!pieces.empty(), "a segment without batches cannot overflow");
+  // The batch CRC does not cover the base offset, so the overflow may really be corruption.
+  const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
+  const auto is_outside = [&](const Piece& piece) {
+    return piece.base_offset < segment->base_offset() || (next != nullptr && piece.base_offset >= next->base_offset());
+  };
+  if (const auto invalid = std::ranges::find_if(pieces, is_outside); invalid != pieces.end())
+    co_return fail(Error(protocol::ErrorCode::corrupt_message,
+                         fmt::format("{} is corrupt: offset {} at position {} belongs to another segment. Copy the "
+                                     "readable records with `moldau log salvage`",
+                                     segment->path(FileKind::log), invalid->base_offset, invalid->begin)));
+  log_warning("{}: index offset overflow; splitting into {} segments", segment->path(FileKind::log), pieces.size());
+  MOLDAU_CO_TRY(const std::vector<AbortedTransaction> aborted,
+                co_await segment->transactions().read_all(segment->path(FileKind::transaction_index)));
+  const auto file = [this](const Piece& piece, FileStage stage) {
+    return path({piece.base_offset, FileKind::log, stage});
+  };
+  for (const Piece& piece : pieces) MOLDAU_CO_CHECK(co_await write_piece(segment, piece));
+  std::ranges::reverse(pieces);
+  for (const Piece& piece : pieces)
+    MOLDAU_CO_CHECK(co_await files.rename(file(piece, FileStage::cleaned), file(piece, FileStage::swap)));
+  MOLDAU_CO_CHECK(co_await files.sync_directory(log_.directory()));
+
+  MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
+  const Offset old_base = segment->base_offset();
+  log_.segments.erase(old_base);
+  for (const Piece& piece : pieces)
+    MOLDAU_CO_CHECK(co_await files.rename(file(piece, FileStage::swap), file(piece, FileStage::live)));
+  MOLDAU_CO_CHECK(co_await files.sync_directory(log_.directory()));
+  for (const FileKind kind :
+       {FileKind::log, FileKind::offset_index, FileKind::time_index, FileKind::transaction_index}) {
+    const auto removed = co_await files.remove(path({old_base, kind, FileStage::deleted}));
+    if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
+  }
+
+  Offset end(INT64_MAX);  // base offset of the following piece
+  for (const Piece& piece : pieces) {
+    SegmentPtr new_segment = log_.make_segment(piece.base_offset);
+    MOLDAU_CO_CHECK(co_await new_segment->open_existing());
+    for (const AbortedTransaction& transaction : aborted)
+      if (transaction.last_offset >= piece.base_offset && transaction.last_offset < end)
+        co_await new_segment->append_aborted(transaction);
+    MOLDAU_CO_CHECK(co_await new_segment->rebuild_indexes(log_.config()));
+    log_.segments.emplace(piece.base_offset, std::move(new_segment));
+    end = piece.base_offset;
+  }
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

@@ -1,0 +1,106 @@
+// Cleans up the temporary files left in a partition directory by an interrupted deletion or compaction.
+#include <algorithm>
+#include <cerrno>
+
+#include "base/log.h"
+#include "storage/log/recovery/log_loader.h"
+
+namespace moldau::storage {
+
+using runtime::FilePtr;
+using runtime::task;
+
+task<log_result<>> LogLoader::remove_temp_files() {
+  runtime::FileSystem& files = log_.files();
+  auto entries = co_await files.list(log_.directory());
+  if (!entries && entries.error().error_number == ENOENT) {
+    MOLDAU_CO_CHECK(co_await files.create_directories(log_.directory()));
+    MOLDAU_CO_CHECK(co_await files.sync_directory(log_.options.health->path()));
+    co_return log_result<>{};
+  }
+  if (!entries) co_return fail(Error(entries.error()));
+  std::vector<SegmentFileName> cleaned;
+  std::vector<SegmentFileName> swaps;
+  for (const runtime::DirectoryEntry& entry : *entries) {
+    if (entry.is_directory) continue;
+    const auto name = parse_file_name(entry.name);
+    if (!name) {
+      other_files_.push_back(entry.name);
+      continue;
+    }
+    switch (name->stage) {
+      case FileStage::live:
+        files_.push_back(*name);
+        break;
+      case FileStage::deleted:
+        MOLDAU_CO_CHECK(co_await files.remove(path(*name)));
+        break;
+      case FileStage::cleaned:
+        cleaned.push_back(*name);
+        break;
+      case FileStage::swap:
+        swaps.push_back(*name);
+        break;
+    }
+  }
+  // A .swap file at or after the first .cleaned file belongs to the same incomplete compaction, so it is discarded too.
+  Offset min_cleaned_offset(INT64_MAX);
+  for (const SegmentFileName& name : cleaned) min_cleaned_offset = std::min(min_cleaned_offset, name.base_offset);
+  std::vector<SegmentFileName> complete_swaps;
+  for (const SegmentFileName& name : swaps) {
+    if (name.base_offset < min_cleaned_offset)
+      complete_swaps.push_back(name);
+    else
+      MOLDAU_CO_CHECK(co_await files.remove(path(name)));
+  }
+  for (const SegmentFileName& name : cleaned) MOLDAU_CO_CHECK(co_await files.remove(path(name)));
+  if (!complete_swaps.empty()) MOLDAU_CO_CHECK(co_await finish_swaps(complete_swaps));
+  std::ranges::sort(files_, {}, &SegmentFileName::base_offset);
+  co_return log_result<>{};
+}
+
+// Completes interrupted swaps. The compaction output is fully written, so delete the segments it covers and rename it
+// into place.
+task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& swaps) {
+  runtime::FileSystem& files = log_.files();
+  Offset first(INT64_MAX);
+  Offset last(INT64_MIN);
+  for (const SegmentFileName& name : swaps) {
+    if (name.kind != FileKind::log) continue;
+    first = std::min(first, name.base_offset);
+    MOLDAU_CO_TRY(const FilePtr file, co_await log_.open_file(path(name), runtime::OpenMode::read));
+    MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
+    BatchScanner scanner(file, 0, size_bytes);
+    Offset next = name.base_offset;
+    ScanStep step = scanner.next();
+    for (; step == ScanStep::batch || step == ScanStep::need_bytes; step = scanner.next()) {
+      if (step == ScanStep::need_bytes)
+        MOLDAU_CO_CHECK(co_await scanner.fill());
+      else
+        next = scanner.header().next_offset();
+    }
+    // Without the output's end offset, we cannot tell which segments it replaces.
+    if (const NewerBatch* newer = step == ScanStep::corrupt ? scanner.newer_batch(next) : nullptr)
+      co_return fail(newer_format_error(path(name), *newer));
+    last = std::max(last, next);
+  }
+  std::vector<SegmentFileName> kept;
+  for (const SegmentFileName& name : files_) {
+    if (name.base_offset >= first && name.base_offset < last)
+      MOLDAU_CO_CHECK(co_await files.remove(path(name)));
+    else
+      kept.push_back(name);
+  }
+  for (SegmentFileName name : swaps) {
+    const std::string from = path(name);
+    name.stage = FileStage::live;
+    log_info("{}: completing an interrupted compaction from swap file {}", log_.directory(), from);
+    MOLDAU_CO_CHECK(co_await files.rename(from, path(name)));
+    kept.push_back(name);
+  }
+  MOLDAU_CO_CHECK(co_await files.sync_directory(log_.directory()));
+  files_ = std::move(kept);
+  co_return log_result<>{};
+}
+
+}  // namespace moldau::storage

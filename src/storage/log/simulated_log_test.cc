@@ -1,0 +1,673 @@
+// Tests logs on a simulated disk, covering power loss and races with slow I/O.
+#include "base/metrics.h"
+#include "base/rounds_for_test.h"
+#include "protocol/batch_builder.h"
+#include "storage/compaction/log_cleaning.h"
+#include "storage/directory/group_commit.h"
+#include "storage/directory/log_directory.h"
+#include "storage/log/log_for_test.h"
+#include "storage/run_file.h"
+#include "storage/simulated_world_for_test.h"
+
+namespace moldau::storage::test {
+namespace {
+
+using runtime::Environment;
+using runtime::task;
+
+constexpr int64_t first_ms = 1'750'000'000'000;
+
+Bytes batch_at(int64_t timestamp_ms, size_t value_bytes = 5) {
+  protocol::BatchBuilder builder(protocol::BatchOptions{});
+  const std::string value(value_bytes, 'v');
+  builder.append(timestamp_ms, std::nullopt, as_bytes(value));
+  return builder.finish();
+}
+
+task<void> append_at(Log& log, int64_t timestamp_ms) {
+  Bytes batch = batch_at(timestamp_ms);
+  EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+}
+
+// Checks timestamp lookups for the first `count` records, which are one millisecond apart.
+task<void> expect_timestamp_lookups(Log& log, int count) {
+  for (int i = 0; i < count; ++i) {
+    const auto found = co_await log.offset_for_timestamp(first_ms + i);
+    EXPECT_TRUE(found && *found && (*found)->offset == Offset(i)) << "record " << i;
+  }
+}
+
+struct FlushedLogWorld : SimulatedLogWorld {
+  explicit FlushedLogWorld(uint64_t seed) : SimulatedLogWorld(seed) { options.config.flush_messages = 1; }
+};
+
+TEST(SimulatedLog, acknowledged_record_survives_process_crash) {
+  SimulatedLogWorld world(1);
+  world.run_until_idle([](Log& log) { return append_at(log, first_ms); });
+  world.kill();
+  world.run([](Log& log) -> task<void> {
+    EXPECT_EQ(log.log_end_offset(), Offset(1));
+    co_return;
+  });
+}
+
+// Unsynced data can survive a power loss by chance, so inspect the durable disk state directly.
+TEST(SimulatedLog, flush_messages_makes_record_and_directory_entry_durable_before_ack) {
+  FlushedLogWorld world(1);
+  world.node.disk_faults.deferred = 1;
+  world.options.config.segment_bytes = 100;  // one batch
+  world.run([&](Log& log) -> task<void> {
+    for (int i = 0; i < 3; ++i) {
+      co_await append_at(log, first_ms + i);
+      runtime::simulated::InodePtr directory;
+      EXPECT_EQ(world.node.disk.find("/data/t-0", directory), 0);
+      const auto segment = directory->durable_entries.find(file_name(Offset(i), FileKind::log));
+      const size_t kept_bytes = segment == directory->durable_entries.end() ? 0 : segment->second->durable.size();
+      EXPECT_EQ(kept_bytes, batch_at(first_ms).size()) << "record " << i;
+    }
+  });
+}
+
+// Flushes five records individually, one millisecond apart, then rolls and optionally appends a sixth.
+TEST(SimulatedLog, timestamp_lookup_finds_rolled_segment_after_power_loss) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    FlushedLogWorld world(seed);
+    const bool appends_after_roll = seed % 2 == 0;
+    Offset recovery_point(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
+      for (int i = 0; i < 5; ++i) co_await append_at(log, first_ms + i);
+      if (!appends_after_roll) recovery_point = log.recovery_point();
+      EXPECT_TRUE(co_await log.roll());
+      if (!appends_after_roll) co_return;
+      co_await append_at(log, first_ms + 5);
+      recovery_point = log.recovery_point();
+    });
+    world.cut_power();
+    world.options.recovery_point = recovery_point;
+    world.run([appends_after_roll](Log& log) -> task<void> {
+      EXPECT_EQ(log.log_end_offset(), Offset(appends_after_roll ? 6 : 5));
+      co_await expect_timestamp_lookups(log, 5);
+    });
+  }
+}
+
+// If a roll writes index entries while the same records are being flushed, that flush must cover them.
+TEST(SimulatedLog, timestamp_lookup_finds_segment_rolled_during_flush_after_power_loss) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.node.disk_faults = {.deferred = 1, .max_latency_us = 20'000, .slow = 0};
+    Offset recovery_point(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
+      for (int i = 0; i < 2; ++i) co_await append_at(log, first_ms + i);
+      runtime::Scope concurrent;
+      concurrent.spawn([](Log& target) -> task<void> { EXPECT_TRUE(co_await target.flush()); }(log));
+      co_await runtime::sleep_ms(static_cast<int64_t>(seed % 30));
+      EXPECT_TRUE(co_await log.roll());
+      co_await concurrent.join();
+      co_await append_at(log, first_ms + 2);
+      EXPECT_TRUE(co_await log.flush());
+      recovery_point = log.recovery_point();
+    });
+    world.cut_power();
+    world.options.recovery_point = recovery_point;
+    world.run([](Log& log) { return expect_timestamp_lookups(log, 3); });
+  }
+}
+
+// A read triggers reverification in the active segment, invalidating bytes that a concurrent lookup has just verified.
+TEST(SimulatedLog, timestamp_lookup_succeeds_with_concurrent_reads) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.node.disk_faults = {.deferred = 1, .max_latency_us = 3000, .slow = 0};
+    world.run_until_idle([](Log& log) -> task<void> {
+      for (int i = 0; i < 20; ++i) co_await append_at(log, first_ms + i);
+    });
+    world.kill();
+    world.run([seed](Log& log) -> task<void> {
+      co_await append_at(log, first_ms + 20);
+      runtime::Scope concurrent;
+      concurrent.spawn([](Log& read, int64_t delay_ms) -> task<void> {
+        co_await runtime::sleep_ms(delay_ms);
+        EXPECT_TRUE(co_await read.read(Offset(0), 1, true, ReadIsolation::log_end));
+      }(log, static_cast<int64_t>(seed % 6)));
+      co_await expect_timestamp_lookups(log, 1);
+      co_await concurrent.join();
+    });
+  }
+}
+
+// An append that is queued when another append's flush fails must not flush again. That would succeed without
+// persisting anything.
+TEST(SimulatedLog, nothing_is_acknowledged_after_failed_flush) {
+  for (uint64_t seed = 0; seed < rounds_for_test(40); ++seed) {
+    FlushedLogWorld world(seed);
+    int acknowledged = 0;
+    world.run([&](Log& log) -> task<void> {
+      co_await append_at(log, first_ms);  // checkpoints the leader epoch, which needs its own sync
+      world.node.disk_faults.fail_next_syncs = 1;
+      runtime::Scope appends;
+      for (int i = 0; i < 3; ++i)
+        appends.spawn([](Log& to, int& count) -> task<void> {
+          Bytes batch = batch_at(first_ms);
+          if (co_await to.append_as_leader({.records = batch})) ++count;
+        }(log, acknowledged));
+      co_await appends.join();
+    });
+    EXPECT_EQ(acknowledged, 0) << "seed " << seed;
+  }
+}
+
+// A flush fails, the process restarts and serves data from the page cache, and then power is lost. Everything served or
+// acknowledged since the restart must survive.
+TEST(SimulatedLog, data_from_failed_flush_is_made_durable_before_being_served) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    FlushedLogWorld world(seed);
+    bool has_failed = false;
+    Offset recovery_point(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
+      for (int i = 0; i < 5; ++i) {
+        co_await append_at(log, first_ms + i);
+        if (i == 2) EXPECT_TRUE(co_await log.roll());
+      }
+      recovery_point = log.recovery_point();
+      world.node.disk_faults.sync_error = 0.5;      // affects the log, an index or the run file
+      Bytes lost = batch_at(first_ms + 5, 20'000);  // spans pages that no later write dirties
+      has_failed = !co_await log.append_as_leader({.records = lost});
+    });
+    world.node.disk_faults.sync_error = 0;
+    world.kill();
+    world.run([&](Environment& environment) -> task<void> {
+      const auto last = co_await read_run_file(environment, "/data");
+      EXPECT_TRUE(last && last->had_failed_flush == has_failed);
+    });
+    world.options.recovery_point = recovery_point;
+    world.options.had_failed_flush = has_failed;
+    Offset visible_end(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
+      co_await append_at(log, first_ms + 6);
+      visible_end = log.log_end_offset();
+    });
+    EXPECT_EQ(visible_end, Offset(7));
+    world.cut_power();
+    world.options.had_failed_flush = false;
+    world.run([&](Log& log) -> task<void> {
+      EXPECT_EQ(log.log_end_offset(), visible_end);
+      co_await expect_timestamp_lookups(log, 7);
+    });
+  }
+}
+
+// The process is killed as soon as it detects the failure.
+TEST(SimulatedLog, flush_failure_just_before_crash_is_seen_at_next_startup) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    const auto health = std::make_shared<DirectoryHealth>("/data");
+    world.start([&](Environment& environment) -> task<void> {
+      EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
+      EXPECT_TRUE(co_await keep_run_file_open(environment.files(), health));
+      const auto file = co_await environment.files().open("/data/file", runtime::OpenMode::create);
+      EXPECT_TRUE(file);
+      world.node.disk_faults.deferred = 1;
+      world.node.disk_faults.fail_next_syncs = 1;
+      const auto synced = co_await (*file)->sync();
+      EXPECT_FALSE(synced);
+      co_await record_failed_flush(environment.files(), health, synced.error().message());
+    });
+    EXPECT_TRUE(world.world.run_until([&] { return health->is_offline(); }, world.limit_us));
+    world.kill();
+    world.run([](Environment& environment) -> task<void> {
+      const auto last = co_await read_run_file(environment, "/data");
+      EXPECT_TRUE(last && last->had_failed_flush);
+    });
+  }
+}
+
+// A log is deleted before a group commit round has synced its directory. This is not a disk failure.
+TEST(SimulatedLog, commit_of_deleted_log_does_not_take_directory_offline) {
+  struct Member : CommitMember {
+    explicit Member(Log& target) : log(target) {}
+    [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
+    void on_commit(const log_result<>&) override {}
+    Log& log;
+  };
+  int renamed_during_commit = 0;
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.node.disk_faults.deferred = 1;
+    world.run([&](Log& log) -> task<void> {
+      const DirectoryHealthPtr health = log.health();
+      MetricRegistry metrics;
+      GroupCommit commits(log.environment().files(), health,
+                          {.rounds = &metrics.counter("rounds", ""),
+                           .logs = &metrics.counter("logs", ""),
+                           .flush = &metrics.histogram("flush", "")});
+      co_await append_at(log, first_ms);
+      commits.request(std::make_shared<Member>(log));
+      for (int i = 0; i < 3; ++i) co_await runtime::yield();
+      EXPECT_TRUE(co_await log.rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
+      renamed_during_commit += metrics.counter("rounds", "").value() == 0 ? 1 : 0;
+      co_await commits.stop();
+      EXPECT_FALSE(health->is_offline());
+    });
+  }
+  EXPECT_GT(renamed_during_commit, 0);
+}
+
+// Closing writes the remaining index entries and producer state. Both must be durable, because the clean shutdown
+// marker skips recovery.
+TEST(SimulatedLog, clean_shutdown_survives_power_loss) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.options.config.index_interval_bytes = 1;
+    world.options.producers.producer_id_expiration_ms = INT64_MAX;
+    world.run([](Log& log) -> task<void> {
+      for (int i = 0; i < 5; ++i) {
+        protocol::BatchBuilder builder(
+            {.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = i});
+        builder.append(first_ms + i, std::nullopt, as_bytes("value"));
+        Bytes batch = builder.finish();
+        EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+      }
+      EXPECT_TRUE(co_await log.flush());
+      EXPECT_TRUE(co_await log.close());
+    });
+    world.run([](Environment& environment) -> task<void> {
+      auto directory = std::move(*co_await LogDirectory::open(environment, "/data"));
+      EXPECT_TRUE(co_await directory->mark_clean_shutdown(1));
+    });
+    world.node.disk.crash(world.world.random());
+    world.run([](Environment& environment) -> task<void> {
+      EXPECT_TRUE((*co_await LogDirectory::open(environment, "/data"))->had_clean_shutdown());
+    });
+    world.options.had_clean_shutdown = true;
+    world.run([](Log& log) -> task<void> {
+      EXPECT_EQ(log.log_end_offset(), Offset(5));
+      co_await expect_timestamp_lookups(log, 5);
+      const ProducerEntry* producer = log.producers().find(ProducerId(7));
+      EXPECT_TRUE(producer != nullptr && producer->last_sequence() == 4);
+    });
+  }
+}
+
+// Reads from the log start offset and looks up timestamps until stopped. Concurrently deleted offsets are out of range.
+task<void> read_until_stopped(Log& log, const bool& stop) {
+  while (!stop) {
+    const auto read = co_await log.read(log.log_start_offset(), 1000, true, ReadIsolation::high_watermark);
+    EXPECT_TRUE(read || read.error().code == protocol::ErrorCode::offset_out_of_range);
+    const auto found = co_await log.offset_for_timestamp(first_ms + 3);
+    EXPECT_TRUE(found) << found.error().message;
+    co_await runtime::yield();
+  }
+}
+
+TEST(SimulatedLog, retention_fails_concurrent_reads_only_for_deleted_offsets) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.max_open_files = 4;
+    world.options.config.retention_bytes = 1;
+    world.run([](Log& log) -> task<void> {
+      bool stop = false;
+      runtime::Scope readers;
+      for (int i = 0; i < 3; ++i) readers.spawn(read_until_stopped(log, stop));
+      for (int i = 0; i < 12; ++i) {
+        co_await append_at(log, first_ms + i);
+        log.update_high_watermark(log.log_end_offset());
+        if (i % 2 == 1) EXPECT_TRUE(co_await log.roll());
+        if (i % 4 == 3) EXPECT_TRUE(co_await log.delete_old_segments());
+      }
+      stop = true;
+      co_await readers.join();
+      EXPECT_FALSE(log.is_offline());
+    });
+  }
+}
+
+// A single-record transaction followed by its abort marker.
+Bytes aborted_transaction(Offset at) {
+  protocol::BatchOptions options{.base_offset = at,
+                                 .leader_epoch = LeaderEpoch(0),
+                                 .producer_id = ProducerId(7),
+                                 .producer_epoch = ProducerEpoch(0),
+                                 .base_sequence = static_cast<int32_t>(at.value() / 2),
+                                 .is_transactional = true};
+  protocol::BatchBuilder records(options);
+  records.append(first_ms, std::nullopt, as_bytes(std::string_view("v")));
+  options.base_offset = at + 1;
+  options.base_sequence = -1;
+  options.is_control = true;
+  protocol::BatchBuilder marker(options);
+  marker.append(first_ms, from_hex("00000000"), from_hex("000000000001"));
+  Bytes both = records.finish();
+  add(both, marker.finish());
+  return both;
+}
+
+task<void> read_aborted(Log& log, Offset from, int64_t later_ms) {
+  co_await runtime::sleep_ms(later_ms);
+  const auto read = co_await log.read(from, 1000, true, ReadIsolation::committed);
+  if (read && read->size_bytes > 0) EXPECT_FALSE(read->aborted.empty()) << "aborted records appear committed";
+}
+
+TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
+  for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    FlushedLogWorld world(seed);
+    world.run([](Log& log) -> task<void> {
+      for (int i = 0; i < 12; i += 2) {
+        EXPECT_TRUE(co_await log.append_as_follower(aborted_transaction(Offset(i)), LeaderEpoch(0)));
+        EXPECT_TRUE(co_await log.roll());
+      }
+    });
+    world.options.recovery_point = world.options.high_watermark = Offset(12);
+    world.options.had_clean_shutdown = true;
+    world.max_open_files = 4;
+    world.options.config.retention_ms = -1;
+    world.options.config.retention_bytes = 1;
+    world.node.disk_faults.slow = 0.2;  // so that segment files are deleted mid-read
+    world.node.disk_faults.max_slow_us = 20'000;
+    world.run([](Log& log) -> task<void> {
+      runtime::Scope readers;
+      for (int i = 0; i < 12; i += 2)
+        for (int64_t later_ms = 0; later_ms < 4; ++later_ms) readers.spawn(read_aborted(log, Offset(i), later_ms));
+      co_await runtime::sleep_ms(3);
+      EXPECT_TRUE(co_await log.delete_old_segments());
+      co_await readers.join();
+    });
+  }
+}
+
+// Writes twelve records, one millisecond apart and two per segment, in a separate run, so that nothing is cached.
+void write_in_previous_run(SimulatedLogWorld& world) {
+  world.max_open_files = 4;
+  world.run([](Log& log) -> task<void> {
+    for (int i = 0; i < 12; ++i) {
+      co_await append_at(log, first_ms + i);
+      if (i % 2 == 1) EXPECT_TRUE(co_await log.roll());
+    }
+  });
+  world.options.recovery_point = world.options.high_watermark = Offset(12);
+  world.options.had_clean_shutdown = true;
+}
+
+// A lookup must succeed regardless of concurrent deletion.
+task<void> expect_lookup_succeeds(Log& log, int64_t timestamp_ms) {
+  const auto found = co_await log.offset_for_timestamp(timestamp_ms);
+  EXPECT_TRUE(found) << found.error().message;
+}
+
+TEST(SimulatedLog, timestamp_lookups_succeed_during_retention) {
+  for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    FlushedLogWorld world(seed);
+    write_in_previous_run(world);
+    world.run([](Log& log) -> task<void> {
+      runtime::Scope readers;
+      for (int i = 0; i < 12; i += 2) {
+        for (const int64_t timestamp_ms : {first_ms + i, first_ms + i + 3, max_timestamp})
+          readers.spawn(expect_lookup_succeeds(log, timestamp_ms));
+        EXPECT_TRUE(co_await log.delete_records_before(Offset(i + 2)));
+        EXPECT_TRUE(co_await log.delete_old_segments());
+      }
+      co_await readers.join();
+      EXPECT_FALSE(log.is_offline());
+    });
+  }
+}
+
+// The lookup may fail because the log is being deleted.
+task<void> look_up(Log& log, int64_t timestamp_ms) { (void)co_await log.offset_for_timestamp(timestamp_ms); }
+
+// Topic deletion or partition reassignment renames the partition directory during a read.
+TEST(SimulatedLog, read_of_deleted_log_does_not_take_directory_offline) {
+  for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    FlushedLogWorld world(seed);
+    write_in_previous_run(world);
+    world.run([](Log& log) -> task<void> {
+      const DirectoryHealthPtr health = log.health();
+      runtime::Scope readers;
+      for (int i = 0; i < 12; ++i) readers.spawn(look_up(log, first_ms + i));
+      EXPECT_TRUE(co_await log.rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
+      co_await readers.join();
+      EXPECT_FALSE(health->is_offline());
+    });
+  }
+}
+
+task<void> expect_at(Log& log, int64_t timestamp_ms, Offset offset) {
+  const auto found = co_await log.offset_for_timestamp(timestamp_ms);
+  EXPECT_TRUE(found && *found && (*found)->offset == offset);
+}
+
+// One lookup has loaded the index size but not yet the last entry when the others need it. The files are backdated
+// because the modification time is the fallback for an empty index, and would mask the bug.
+TEST(SimulatedLog, concurrent_lookups_load_index_consistently) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    FlushedLogWorld world(seed);
+    world.run([](Log& log) -> task<void> {
+      for (int i = 0; i < 4; ++i) {
+        co_await append_at(log, first_ms + i);
+        if (i == 1) EXPECT_TRUE(co_await log.roll());
+      }
+      EXPECT_TRUE(co_await log.close());
+    });
+    for (const std::string& file : world.node.disk.files("/data"))
+      EXPECT_EQ(world.node.disk.set_modified_ms(file, 0), 0);
+    world.options.recovery_point = Offset(4);
+    world.options.had_clean_shutdown = true;
+    world.run([](Log& log) -> task<void> {
+      runtime::Scope readers;
+      for (int i = 0; i < 6; ++i) readers.spawn(expect_at(log, first_ms + 1, Offset(1)));
+      co_await readers.join();
+    });
+  }
+}
+
+// Gaps in a compacted log do not indicate loss, so the manifest must survive the power loss.
+TEST(SimulatedLog, compacted_log_ends_at_closed_segment_shortened_by_power_loss) {
+  int dropped = 0;
+  for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.options.config.segment_bytes = 1100;  // two batches, each of which fills a sector
+    world.options.config.is_compacted = world.options.keeps_manifest = true;
+    world.options.seal.emplace();
+    world.run_until_idle([](Log& log) -> task<void> {
+      for (int i = 0; i < 7; ++i) {
+        protocol::BatchBuilder builder(protocol::BatchOptions{});
+        builder.append(first_ms + i, as_bytes("k"), Bytes(441));
+        Bytes batch = builder.finish();
+        EXPECT_EQ(batch.size(), 512U);
+        EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+      }
+    });
+    world.cut_power();
+    world.run([&](Log& log) -> task<void> {
+      dropped += world.report.segments_dropped > 0 ? 1 : 0;
+      EXPECT_FALSE(log.corruption().is_corrupt()) << log.corruption_reason();
+      co_await expect_timestamp_lookups(log, static_cast<int>(log.log_end_offset().value()));
+    });
+  }
+  EXPECT_GT(dropped, 0);
+}
+
+TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
+  constexpr int records = 9;
+  int interrupted = 0;
+  for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.node.disk_faults = {.deferred = 1, .max_latency_us = 2000, .slow = 0};
+    world.options.config.segment_bytes = 200;  // two batches
+    world.options.config.is_compacted = world.options.keeps_manifest = true;
+    world.options.seal.emplace();
+    bool is_finished = false;
+    world.run_until_idle([&](Log& log) -> task<void> {
+      for (int i = 0; i < records; ++i) {
+        protocol::BatchBuilder builder(protocol::BatchOptions{});
+        builder.append(first_ms + i, as_bytes(i % 4 == 0 ? std::to_string(i) : "k"), as_bytes("v"));
+        Bytes batch = builder.finish();
+        EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+      }
+    });
+    world.kill();
+    world.options.crashed_without_reboot = true;
+    world.start([&](Log& log) -> task<void> {
+      log.update_high_watermark(Offset(records));
+      EXPECT_TRUE(co_await clean_log(log, {.first_dirty = Offset(0), .first_uncleanable = Offset(records - 1)}, {}));
+      is_finished = true;
+    });
+    world.world.run_for(static_cast<int64_t>(seed % 300) * 1000);
+    interrupted += is_finished ? 0 : 1;
+    world.kill();
+    world.run([](Log& log) -> task<void> {
+      EXPECT_FALSE(log.corruption().is_corrupt()) << log.corruption_reason();
+      co_return;
+    });
+  }
+  EXPECT_GT(interrupted, 0);
+}
+
+// Recovery drops the segments after a torn one. A second power loss must not bring them back after newer records.
+TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
+  constexpr int64_t later_ms = first_ms + 1000;
+  int dropped = 0;
+  for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.options.config.segment_bytes = 1500;  // two batches
+    world.run_until_idle([](Log& log) -> task<void> {
+      for (int i = 0; i < 11; ++i) {
+        Bytes batch = batch_at(first_ms + i, 600);
+        EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+      }
+    });
+    world.cut_power();
+    int64_t kept = 0;
+    world.run_until_idle([&](Log& log) -> task<void> {
+      kept = log.log_end_offset().value();
+      dropped += world.report.segments_dropped > 0 ? 1 : 0;
+      co_await append_at(log, later_ms);
+    });
+    world.cut_power();
+    world.run([kept](Log& log) -> task<void> {
+      const auto found = co_await log.offset_for_timestamp(first_ms + kept);
+      EXPECT_TRUE(found && (!*found || (*found)->timestamp_ms == later_ms))
+          << "a dropped record reappeared after offset " << kept;
+    });
+  }
+  EXPECT_GT(dropped, 0);
+}
+
+// Commits as GroupCommit does. Afterwards, all records are guaranteed to be durable.
+task<void> commit(Log& log) {
+  const auto pending = co_await log.begin_commit();
+  EXPECT_TRUE(pending);
+  if (!pending) co_return;
+  for (const runtime::FilePtr& file : pending->files) EXPECT_TRUE(co_await file->sync());
+  if (pending->has_new_files) EXPECT_TRUE(co_await log.environment().files().sync_directory(log.directory()));
+  log.end_commit(*pending);
+}
+
+// Delays the background flush after the roll so that it has no effect.
+task<void> commit_in_new_segment(Log& log, runtime::simulated::DiskFaults& disk) {
+  const auto saved_latency_us = std::exchange(disk.max_latency_us, 60'000'000);
+  EXPECT_TRUE(co_await log.roll());
+  co_await runtime::sleep_ms(1);
+  disk.max_latency_us = saved_latency_us;
+  co_await append_at(log, first_ms + 1000);
+  co_await commit(log);
+}
+
+// A torn tail that recovery truncated must not reappear and cause later committed records to be truncated.
+TEST(SimulatedLog, commit_after_truncated_tail_survives_next_power_loss) {
+  int truncations = 0;
+  for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.run_until_idle([](Log& log) -> task<void> {
+      co_await append_at(log, first_ms);
+      EXPECT_TRUE(co_await log.flush());
+      Bytes batch = batch_at(first_ms + 1, 600);
+      EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+    });
+    world.cut_power();
+    world.options.recovery_point = Offset(1);
+    Offset durable_end(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
+      truncations += world.report.bytes_truncated > 0 ? 1 : 0;
+      co_await commit_in_new_segment(log, world.node.disk_faults);
+      durable_end = log.durable_end_offset();
+    });
+    world.cut_power();
+    world.run([durable_end](Log& log) -> task<void> {
+      EXPECT_GE(log.log_end_offset(), durable_end);
+      co_return;
+    });
+  }
+  EXPECT_GT(truncations, 0);
+}
+
+// A failed append truncates its partial write, which must not reappear and invalidate later committed records.
+TEST(SimulatedLog, commit_after_failed_append_survives_next_power_loss) {
+  for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    Offset durable_end(0);
+    world.run_until_idle([&](Log& log) -> task<void> {
+      co_await append_at(log, first_ms);
+      co_await commit(log);
+      world.node.disk.capacity_bytes = world.node.disk.used_bytes() + 300;
+      world.node.disk_faults.early_writeback = 0.5;
+      Bytes batch = batch_at(first_ms + 1, 600);
+      EXPECT_FALSE(co_await log.append_as_leader({.records = batch}));
+      world.node.disk.capacity_bytes = UINT64_MAX;
+      co_await commit_in_new_segment(log, world.node.disk_faults);
+      durable_end = log.durable_end_offset();
+    });
+    world.cut_power();
+    world.run([durable_end](Log& log) -> task<void> {
+      EXPECT_EQ(log.log_end_offset(), durable_end);
+      co_return;
+    });
+  }
+}
+
+struct SoleMember : CommitMember {
+  explicit SoleMember(Log& target) : log(target) {}
+  [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
+  void on_commit(const log_result<>& outcome) override { EXPECT_TRUE(outcome); }
+  Log& log;
+};
+
+TEST(SimulatedLog, commit_is_retried_when_out_of_file_descriptors) {
+  SimulatedLogWorld world(1);
+  world.run([&world](Log& log) -> task<void> {
+    MetricRegistry metrics;
+    GroupCommit commits(log.environment().files(), log.health(),
+                        {.rounds = &metrics.counter("rounds", ""),
+                         .logs = &metrics.counter("logs", ""),
+                         .flush = &metrics.histogram("flush", "")});
+    co_await append_at(log, first_ms);
+    world.node.disk_faults.no_descriptor = 1;
+    commits.request(std::make_shared<SoleMember>(log));
+    co_await runtime::sleep_ms(1000);
+    EXPECT_EQ(log.durable_end_offset(), Offset(0));
+    EXPECT_FALSE(log.is_offline());
+    world.node.disk_faults.no_descriptor = 0;
+    co_await commits.stop();
+    EXPECT_EQ(log.durable_end_offset(), Offset(1));
+  });
+}
+
+}  // namespace
+}  // namespace moldau::storage::test

@@ -1,0 +1,151 @@
+#include "storage/salvage/salvage.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "storage/checkpoints.h"
+#include "storage/salvage/stopped_partition.h"
+#include "storage/seal.h"
+
+namespace moldau::storage {
+
+using protocol::ErrorCode;
+using runtime::FilePtr;
+using runtime::task;
+
+namespace {
+
+constexpr uint64_t salvage_block_bytes = 1 << 20;
+
+// Concatenates the intact ranges of `from` into the file at `path`.
+task<log_result<uint64_t>> copy_intact(runtime::FileSystem& files, SegmentPtr from, std::string path) {
+  MOLDAU_CO_TRY(FilePtr source, co_await from->log_file());
+  MOLDAU_CO_TRY(const FilePtr to, co_await files.open(path, runtime::OpenMode::create_new));
+  const uint32_t size = from->size_bytes();
+  uint64_t written = 0;
+  Bytes block(salvage_block_bytes);
+  for (uint32_t begin = 0; begin < size;) {
+    const uint32_t end = from->trust().intact_end(begin, size);
+    for (uint64_t at = begin; at < end;) {
+      const MutableByteView chunk = MutableByteView(block).first(std::min<uint64_t>(block.size(), end - at));
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await source->read_at(at, chunk));
+      if (bytes_read < chunk.size()) co_return fail(Error(runtime::IoError{EIO, "read", source->path()}));
+      const ByteView parts[] = {chunk};
+      MOLDAU_CO_CHECK(co_await to->write_at(written, parts));
+      written += bytes_read;
+      at += bytes_read;
+    }
+    begin = from->trust().corruption_end(end);
+  }
+  MOLDAU_CO_CHECK(co_await to->sync());
+  co_return written;
+}
+
+task<log_result<>> copy_small_file(runtime::FileSystem& files, std::string from, std::string to) {
+  auto bytes = co_await runtime::read_file(files, std::move(from));
+  if (!bytes && bytes.error().error_number == ENOENT) co_return log_result<>{};
+  if (!bytes) co_return fail(Error(bytes.error()));
+  MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files, std::move(to), std::move(*bytes)));
+  co_return log_result<>{};
+}
+
+}  // namespace
+
+task<log_result<std::unique_ptr<runtime::FileLock>>> lock_parent_log_dir(runtime::FileSystem& files,
+                                                                         std::string partition) {
+  while (partition.size() > 1 && partition.ends_with('/')) partition.pop_back();
+  const size_t slash = partition.rfind('/');
+  const std::string path = (slash == std::string::npos ? std::string(".") : partition.substr(0, slash)) + "/.lock";
+  using Lock = std::unique_ptr<runtime::FileLock>;
+  if (!co_await files.status(path)) co_return Lock();  // no broker has ever used this directory
+  auto locked = co_await files.lock(path);
+  if (locked) co_return std::move(*locked);
+  if (locked.error().error_number != EWOULDBLOCK) co_return fail(Error(locked.error()));
+  co_return fail(
+      Error(ErrorCode::kafka_storage_error, fmt::format("{} is in use: another process holds {}", partition, path)));
+}
+
+task<log_result<SalvageResult>> salvage_partition(runtime::Environment& environment, std::string from, std::string to,
+                                                  SalvageProgress progress) {
+  runtime::FileSystem& files = environment.files();
+  if (co_await files.status(to))
+    co_return fail(Error(ErrorCode::invalid_request, fmt::format("{} already exists; specify a new directory", to)));
+  StoppedPartition partition(environment, from, std::move(progress));
+  MOLDAU_CO_CHECK(co_await partition.open());
+  MOLDAU_CO_CHECK(co_await runtime::make_directories(files, to));
+  SalvageResult salvaged;
+  for (size_t n = 0; n < partition.segments().size(); ++n) {
+    const SegmentPtr& segment = partition.segments()[n];
+    MOLDAU_CO_CHECK(co_await partition.verify_segment(n, salvaged.skipped));
+    Segment copy(partition.open_files(), to, segment->base_offset(), 0, 0, false);
+    MOLDAU_CO_TRY(const uint64_t copied, co_await copy_intact(files, segment, copy.path(FileKind::log)));
+    MOLDAU_CO_CHECK(co_await copy.open_existing());
+    MOLDAU_CO_CHECK(co_await copy.rebuild_indexes(LogConfig{}));
+    MOLDAU_CO_TRY(const std::vector<AbortedTransaction> aborted, co_await partition.aborted_in(segment));
+    if (!aborted.empty()) MOLDAU_CO_CHECK(co_await write_transactions(copy, aborted));
+    MOLDAU_CO_CHECK(co_await sync_segment(copy));
+    MOLDAU_CO_TRY(const int64_t modified_ms, co_await segment->modified_ms());
+    MOLDAU_CO_CHECK(co_await copy.set_modified_ms(modified_ms));
+    if (copied > 0) {
+      if (salvaged.first_offset == no_offset) {
+        MOLDAU_CO_TRY(const auto first, co_await copy.find(copy.base_offset()));
+        if (first) salvaged.first_offset = first->base_offset;
+      }
+      MOLDAU_CO_TRY(salvaged.end_offset, co_await copy.read_next_offset());
+    }
+    copy.close_files();
+    salvaged.bytes_copied += copied;
+    ++salvaged.segments;
+  }
+  for (const std::string_view name : {leader_epoch_file, partition_metadata_file})
+    MOLDAU_CO_CHECK(co_await copy_small_file(files, fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name)));
+  // An empty manifest makes no claims about the segments, so the gaps are not mistaken for corruption.
+  MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files, fmt::format("{}/{}", to, manifest_file),
+                                                          to_bytes(encode_manifest({}))));
+  MOLDAU_CO_CHECK(co_await files.sync_directory(to));
+  co_return salvaged;
+}
+
+task<log_result<IndexRepairResult>> repair_indexes(runtime::Environment& environment, std::string directory,
+                                                   SalvageProgress progress) {
+  StoppedPartition partition(environment, directory, std::move(progress));
+  MOLDAU_CO_CHECK(co_await partition.open());
+  IndexRepairResult repaired;
+  for (size_t n = 0; n < partition.segments().size(); ++n) {
+    const SegmentPtr& segment = partition.segments()[n];
+    MOLDAU_CO_TRY(const SegmentVerificationResult found, co_await partition.verify_segment(n, repaired.corrupt_ranges));
+    ++repaired.segments;
+    if (!found.offset_index_error.empty() || !found.time_index_error.empty()) {
+      MOLDAU_CO_CHECK(co_await segment->rebuild_indexes(LogConfig{}));
+      MOLDAU_CO_CHECK(co_await sync_segment(*segment));
+      if (!found.offset_index_error.empty())
+        repaired.repaired.push_back({segment->path(FileKind::offset_index), found.offset_index_error});
+      if (!found.time_index_error.empty())
+        repaired.repaired.push_back({segment->path(FileKind::time_index), found.time_index_error});
+    }
+    MOLDAU_CO_TRY(std::vector<AbortedTransaction> expected, co_await partition.aborted_in(segment));
+    const std::string path = segment->path(FileKind::transaction_index);
+    std::string error = found.transaction_index_error;
+    if (error.empty()) {
+      // Keep extra index entries: they may refer to records removed by compaction or retention.
+      MOLDAU_CO_TRY(const std::vector<AbortedTransaction> indexed, co_await segment->transactions().read_all(path));
+      for (const AbortedTransaction& transaction : expected)
+        if (std::ranges::find(indexed, transaction.last_offset, &AbortedTransaction::last_offset) == indexed.end() &&
+            error.empty())
+          error = fmt::format("the aborted transaction at offsets {} to {} is missing", transaction.first_offset,
+                              transaction.last_offset);
+      for (const AbortedTransaction& transaction : indexed)
+        if (std::ranges::find(expected, transaction.last_offset, &AbortedTransaction::last_offset) == expected.end())
+          expected.push_back(transaction);
+    }
+    if (!error.empty()) {
+      MOLDAU_CO_CHECK(co_await write_transactions(*segment, std::move(expected)));
+      repaired.repaired.push_back({path, error});
+    }
+    segment->close_files();
+  }
+  MOLDAU_CO_CHECK(co_await environment.files().sync_directory(directory));
+  co_return repaired;
+}
+
+}  // namespace moldau::storage

@@ -1,0 +1,51 @@
+// Offline repair of a corrupt partition: copies its intact batches, or rebuilds its indexes.
+//
+// Works on both Apache Kafka and Moldau directories. Runs as a task on any shard; the caller must ensure that the
+// directory is not in use (see lock_parent_log_dir). Segments are read in full and verified as by the scrubber
+// (segment_verification.h).
+#pragma once
+
+#include <functional>
+
+#include "runtime/environment.h"
+#include "storage/log/log_types.h"
+
+namespace moldau::storage {
+
+// Locks the log directory that contains `partition`, so that no node can use it. Returns null if it has no lock file,
+// and fails if it is already locked.
+runtime::task<log_result<std::unique_ptr<runtime::FileLock>>> lock_parent_log_dir(runtime::FileSystem& files,
+                                                                                  std::string partition);
+
+// Called periodically with the current file and the number of bytes read so far.
+using SalvageProgress = std::function<void(const std::string& file, uint64_t bytes)>;
+
+struct SalvageResult {
+  uint64_t segments = 0;
+  uint64_t bytes_copied = 0;
+  Offset first_offset = no_offset;  // first offset copied, or no_offset if none
+  Offset end_offset = no_offset;
+  std::vector<QuarantinedRange> skipped;
+};
+
+// Copies every intact batch from the partition directory `from` to the new directory `to`, which must not exist. Also
+// writes fresh indexes, the leader epoch checkpoint and the topic id. Does not modify `from`.
+runtime::task<log_result<SalvageResult>> salvage_partition(runtime::Environment& environment, std::string from,
+                                                           std::string to, SalvageProgress progress);
+
+struct RepairedIndex {
+  std::string file;
+  std::string error;  // why the index was rebuilt
+};
+
+struct IndexRepairResult {
+  uint64_t segments = 0;
+  std::vector<RepairedIndex> repaired;
+  std::vector<QuarantinedRange> corrupt_ranges;  // corrupt ranges skipped while indexing
+};
+
+// Validates the indexes in `directory` against their segments and rebuilds invalid ones. Does not modify `.log` files.
+runtime::task<log_result<IndexRepairResult>> repair_indexes(runtime::Environment& environment, std::string directory,
+                                                            SalvageProgress progress);
+
+}  // namespace moldau::storage

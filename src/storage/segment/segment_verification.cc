@@ -1,0 +1,300 @@
+#include "storage/segment/segment_verification.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "base/mutant.h"
+#include "protocol/legacy_batch.h"
+#include "storage/batch_check.h"
+#include "storage/segment/index_check.h"
+
+namespace moldau::storage {
+
+using protocol::RecordBatchHeader;
+using runtime::FilePtr;
+using runtime::task;
+
+namespace {
+
+constexpr uint64_t page_bytes = 4096;
+
+class SegmentVerifier {
+ public:
+  SegmentVerifier(runtime::Environment& environment, SegmentPtr segment, Offset limit,
+                  const SegmentVerificationOptions& options)
+      : environment_(environment),
+        segment_(std::move(segment)),
+        limit_(limit),
+        options_(options),
+        expected_(segment_->layout()),
+        next_(segment_->base_offset()) {
+    result_.layout = SegmentLayout::of_empty(next_);
+    result_.size_bytes = segment_->size_bytes();
+  }
+
+  task<log_result<SegmentVerificationResult>> run(bool is_active) {
+    MOLDAU_CO_TRY(file_, co_await segment_->log_file());
+    Bytes offsets, times, transactions;
+    if (!is_active) {
+      MOLDAU_CO_TRY(offsets, co_await index_bytes(FileKind::offset_index));
+      MOLDAU_CO_TRY(times, co_await index_bytes(FileKind::time_index));
+      MOLDAU_CO_TRY(transactions, co_await index_bytes(FileKind::transaction_index));
+    }
+    if (options_.indexes_are_preallocated) {
+      offsets.resize(without_preallocation(offsets, OffsetIndex::entry_size).size());
+      times.resize(without_preallocation(times, TimeIndex::entry_size).size());
+    }
+    IndexCheck indexes(segment_->base_offset(), std::move(offsets), std::move(times));
+    uint64_t position = 0;
+    if (MOLDAU_MUTANT("scrubber-skips-first-batch")) {
+      if (auto first = co_await segment_->find(segment_->base_offset()); first && *first) {
+        position = (*first)->size_bytes;
+        next_ = (*first)->last_offset + 1;
+      }
+    }
+    while (position < result_.size_bytes) {
+      BatchCheck check({.begin = position,
+                        .stop = result_.size_bytes,
+                        .size = result_.size_bytes,
+                        .min_offset = next_,
+                        .limit = limit_,
+                        .epochs = expected_.is_dense ? &options_.epochs : nullptr},
+                       [&](const RecordBatchHeader& batch, uint64_t at) {
+                         indexes.add_batch(batch, at);
+                         record_layout(batch, static_cast<uint32_t>(at));
+                       });
+      MOLDAU_CO_TRY(const bool should_continue, co_await feed(check));
+      if (!should_continue) co_return std::move(result_);
+      next_ = check.next_offset();
+      if (!check.is_corrupt()) break;
+      MOLDAU_CO_TRY(const std::optional<BatchStart> start, co_await find_next(check));
+      if (is_stopped_) co_return std::move(result_);
+      const BatchStart after = start.value_or(BatchStart{result_.size_bytes, limit_});
+      result_.corrupt_ranges.push_back({static_cast<uint32_t>(check.valid_end()), static_cast<uint32_t>(after.position),
+                                        next_, std::max(after.first_offset, next_), check.corruption()});
+      position = after.position;
+      next_ = std::max(after.first_offset, next_);
+    }
+    result_.end_offset = next_;
+    if (const auto lost = indexes.lost_offset(result_.size_bytes, next_, limit_))
+      result_.corrupt_ranges.push_back(
+          {result_.size_bytes, result_.size_bytes, next_, limit_,
+           fmt::format("the end of the file is missing: an index refers to offset {}", *lost)});
+    compare_layout(is_active);
+    if (!is_active) {
+      indexes.finish(result_.corrupt_ranges, next_, limit_);
+      if (result_.offset_index_error.empty()) result_.offset_index_error = indexes.offset_index_error();
+      if (result_.time_index_error.empty()) result_.time_index_error = indexes.time_index_error();
+      if (result_.transaction_index_error.empty())
+        result_.transaction_index_error = transaction_index_error(transactions, segment_->base_offset(), limit_);
+    }
+    result_.is_finished = true;
+    co_return std::move(result_);
+  }
+
+ private:
+  struct BatchStart {
+    uint64_t position = 0;
+    Offset first_offset;
+  };
+
+  void record_layout(const RecordBatchHeader& batch, uint32_t at) {
+    result_.layout.add(batch);
+    const LeaderEpoch epoch = options_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch);
+    if (epoch == batch.leader_epoch) return;
+    result_.layout.is_dense = false;
+    // Legacy batches and batches up-converted from them have no leader epoch. A bit flip cannot turn an epoch into -1.
+    if (batch.leader_epoch != no_leader_epoch && ++epoch_mismatches_ == 1)
+      first_epoch_mismatch_ = {at, at + static_cast<uint32_t>(batch.size_bytes()), batch.base_offset,
+                               batch.next_offset(),
+                               fmt::format("a batch with leader epoch {} instead of {}", batch.leader_epoch, epoch)};
+  }
+
+  void compare_layout(bool is_active) {
+    const uint32_t size = result_.size_bytes;
+    const bool reaches_expected_end =
+        next_ >= expected_.end_offset || (!result_.corrupt_ranges.empty() && result_.corrupt_ranges.back().end == size);
+    const bool has_header_mismatch = expected_.header_crc != 0 && expected_.header_crc != result_.layout.header_crc;
+    // An externally resized file may have been replaced entirely, so even the batches before the corruption cannot be
+    // trusted.
+    const std::optional<runtime::FileStamp> stamp = file_->stamp();
+    if (segment_->was_replaced() && stamp && (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) &&
+        has_header_mismatch)
+      result_.corrupt_ranges.clear();
+    // A single mismatch indicates a corrupt batch. A wrong epoch history, as in a log copied from another cluster,
+    // would cause many.
+    if (result_.corrupt_ranges.empty() && expected_.header_crc == 0 && epoch_mismatches_ == 1 &&
+        !MOLDAU_MUTANT("epochs-believed-without-manifest"))
+      result_.corrupt_ranges.push_back(first_epoch_mismatch_);
+    // With offset gaps, there is no way to tell which batch changed, so quarantine the whole segment.
+    if (result_.corrupt_ranges.empty() && (reaches_expected_end || !expected_.is_dense) && has_header_mismatch &&
+        !MOLDAU_MUTANT("compacted-headers-believed"))
+      result_.corrupt_ranges.push_back(
+          {0, size, segment_->base_offset(), limit_, "the batch headers differ from those originally written"});
+    else if (!reaches_expected_end && next_ < limit_)
+      result_.corrupt_ranges.push_back(
+          {size, size, next_, std::min(expected_.end_offset, limit_), "the records are missing"});
+  }
+
+  std::string& index_error_of(FileKind kind) {
+    if (kind == FileKind::offset_index) return result_.offset_index_error;
+    return kind == FileKind::time_index ? result_.time_index_error : result_.transaction_index_error;
+  }
+
+  task<log_result<Bytes>> index_bytes(FileKind kind) {
+    auto bytes = co_await runtime::read_file(environment_.files(), segment_->path(kind));
+    if (bytes) co_return std::move(*bytes);
+    const int number = bytes.error().error_number;
+    if (number != ENOENT && number != EIO) co_return fail(Error(bytes.error()));
+    const bool is_needed = result_.size_bytes > 0 && kind != FileKind::transaction_index;
+    if (is_needed || number == EIO) index_error_of(kind) = number == ENOENT ? "it is missing" : bytes.error().message();
+    co_return Bytes{};
+  }
+
+  // Applies the throttle. Returns false if verification was canceled.
+  task<bool> may_read(uint64_t bytes) {
+    is_stopped_ = options_.should_stop && options_.should_stop();
+    if (is_stopped_) co_return false;
+    if (options_.throttle) co_await options_.throttle(bytes);
+    result_.bytes_read += bytes;
+    co_return true;
+  }
+
+  // Reads into block_. On EIO, reads the pages before the unreadable one. Returns 0 at end of file or if no page is
+  // readable.
+  task<log_result<size_t>> read_block(uint64_t at, uint64_t read_size) {
+    block_.resize(read_size);
+    is_unreadable_ = false;
+    auto bytes_read =
+        options_.drops_page_cache ? co_await file_->read_once_at(at, block_) : co_await file_->read_at(at, block_);
+    if (bytes_read) co_return *bytes_read;
+    if (bytes_read.error().error_number != EIO) co_return fail(Error(bytes_read.error()));
+    uint64_t done = 0;
+    while (done < read_size) {
+      const uint64_t part = std::min(read_size - done, page_bytes - (at + done) % page_bytes);
+      const auto piece = co_await file_->read_at(at + done, MutableByteView(block_).subspan(done, part));
+      if (!piece || *piece < part) break;
+      done += part;
+    }
+    is_unreadable_ = true;
+    co_return done;
+  }
+
+  // Feeds `check` until it is done or detects corruption. Returns false if verification was canceled.
+  task<log_result<bool>> feed(BatchCheck& check) {
+    bool needs_more = true;
+    while (needs_more) {
+      const uint64_t at = check.consumed_end();
+      const uint64_t read_size = std::min<uint64_t>(options_.block_bytes, result_.size_bytes - at);
+      if (read_size == 0) break;
+      if (!co_await may_read(read_size)) co_return false;
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await read_block(at, read_size));
+      if (bytes_read == 0 && is_unreadable_) check.fail("disk read error");
+      if (bytes_read == 0) break;
+      co_await environment_.run_off_shard([&] { needs_more = check.consume(ByteView(block_).first(bytes_read)); });
+    }
+    check.finish();
+    co_return true;
+  }
+
+  // Finds the first intact batch after the corruption. Returns null if the segment has none.
+  task<log_result<std::optional<BatchStart>>> find_next(const BatchCheck& check) {
+    if (MOLDAU_MUTANT("quarantine-forgets-end")) co_return std::optional<BatchStart>{};
+    const uint64_t begin = check.valid_end();
+    // If only the payload is corrupt, the batch length still points to the next batch.
+    if (const auto& corrupt_header = check.corrupt_header();
+        corrupt_header && begin + corrupt_header->size_bytes() < result_.size_bytes) {
+      const uint64_t end = begin + corrupt_header->size_bytes();
+      MOLDAU_CO_TRY(const auto following, co_await batch_at(end, false));
+      if (following && (corrupt_header->magic < 2 || following->first_offset == corrupt_header->next_offset()))
+        co_return following;
+    }
+    // Bound the search, so that nested batch-like byte patterns cannot keep it running indefinitely.
+    const uint64_t max_bytes = result_.bytes_read + 8 * uint64_t{result_.size_bytes} + (64U << 20);
+    for (uint64_t from = begin + 1; from < result_.size_bytes && result_.bytes_read < max_bytes;) {
+      MOLDAU_CO_TRY(const std::optional<uint64_t> candidate, co_await find_header_candidate(from));
+      if (!candidate) break;
+      MOLDAU_CO_TRY(const auto start, co_await batch_at(*candidate, true));
+      if (start) co_return start;
+      if (is_stopped_) break;
+      from = *candidate + 1;
+    }
+    co_return std::optional<BatchStart>{};
+  }
+
+  [[nodiscard]] bool may_begin_batch(const std::byte* at, uint64_t position) const {
+    const auto offset = load_be<int64_t>(at);
+    if (offset < next_.value() || offset >= limit_.value()) return false;
+    const auto length = load_be<int32_t>(at + 8);
+    const auto magic = load_be<int8_t>(at + 16);
+    return length >= 14 && magic >= 0 && magic <= 2 &&
+           position + protocol::batch_overhead_bytes + static_cast<uint32_t>(length) <= result_.size_bytes;
+  }
+
+  // Returns the first position at or after `from` that could start a batch header.
+  task<log_result<std::optional<uint64_t>>> find_header_candidate(uint64_t from) {
+    while (from + protocol::batch_up_to_magic_bytes <= result_.size_bytes) {
+      const uint64_t read_size = std::min<uint64_t>(options_.block_bytes, result_.size_bytes - from);
+      if (!co_await may_read(read_size)) co_return std::optional<uint64_t>{};
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await read_block(from, read_size));
+      if (bytes_read < protocol::batch_up_to_magic_bytes && is_unreadable_) {
+        from = ((from + bytes_read) / page_bytes + 1) * page_bytes;
+        continue;
+      }
+      if (bytes_read < protocol::batch_up_to_magic_bytes) co_return std::optional<uint64_t>{};
+      const size_t last = bytes_read - protocol::batch_up_to_magic_bytes;
+      std::optional<uint64_t> found;
+      co_await environment_.run_off_shard([&] {
+        for (size_t i = 0; i <= last && !found; ++i)
+          if (may_begin_batch(block_.data() + i, from + i)) found = from + i;
+      });
+      if (found) co_return found;
+      from += last + 1;
+    }
+    co_return std::optional<uint64_t>{};
+  }
+
+  // Checks for an intact batch at `position`. With `needs_successor`, another batch header or the end of the file must
+  // follow it.
+  task<log_result<std::optional<BatchStart>>> batch_at(uint64_t position, bool needs_successor) {
+    std::optional<RecordBatchHeader> batch;
+    BatchCheck check(
+        {.begin = position, .stop = position + 1, .size = result_.size_bytes, .min_offset = next_, .limit = limit_},
+        [&](const RecordBatchHeader& header, uint64_t) { batch = header; });
+    MOLDAU_CO_TRY(const bool should_continue, co_await feed(check));
+    if (!should_continue || !batch || (needs_successor && check.is_corrupt())) co_return std::optional<BatchStart>{};
+    BatchStart start{position, batch->base_offset};
+    if (batch->magic < 2) {
+      Bytes bytes(batch->size_bytes());
+      MOLDAU_CO_TRY(const size_t bytes_read, co_await file_->read_at(position, bytes));
+      if (bytes_read < bytes.size()) co_return std::optional<BatchStart>{};
+      if (const auto first = protocol::first_offset_any_magic(bytes)) start.first_offset = std::max(*first, next_);
+    }
+    co_return start;
+  }
+
+  runtime::Environment& environment_;
+  SegmentPtr segment_;
+  Offset limit_;
+  const SegmentVerificationOptions& options_;
+  FilePtr file_;
+  SegmentLayout expected_;
+  Offset next_;
+  Bytes block_;
+  bool is_stopped_ = false;
+  bool is_unreadable_ = false;  // the last read_block() stopped at an unreadable page
+  SegmentVerificationResult result_;
+  size_t epoch_mismatches_ = 0;  // batches that do not match the leader epoch history
+  CorruptRange first_epoch_mismatch_;
+};
+
+}  // namespace
+
+task<log_result<SegmentVerificationResult>> verify_full_segment(runtime::Environment& environment, SegmentPtr segment,
+                                                                Offset limit, bool is_active,
+                                                                const SegmentVerificationOptions& options) {
+  SegmentVerifier verifier(environment, std::move(segment), limit, options);
+  co_return co_await verifier.run(is_active);
+}
+
+}  // namespace moldau::storage
