@@ -11,8 +11,8 @@
 #include <ranges>
 
 #include "base/log.h"
+#include "client/admin/topics.h"
 #include "client/producer.h"
-#include "client/topics.h"
 #include "protocol/api_table.h"
 #include "server/cluster_for_test.h"
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "client/consumer_membership.h"
+#include "client/groups/consumer_membership.h"
 #include "recorded_calls.h"
 #include "runtime/scope.h"
 

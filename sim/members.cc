@@ -1,6 +1,6 @@
 // Members of a classic consumer group: they join, read their partitions from the committed offsets, commit with their
 // generation, and rejoin when it ends. Sometimes they leave, or commit again for a generation that may have ended.
-#include "client/group_membership.h"
+#include "client/groups/group_membership.h"
 #include "recorded_calls.h"
 #include "runtime/scope.h"
 

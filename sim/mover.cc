@@ -1,5 +1,5 @@
 // Moves random partitions between the node's two log directories.
-#include "client/log_directories.h"
+#include "client/admin/log_directories.h"
 #include "recorded_calls.h"
 
 namespace moldau::sim {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/fetcher.h"
-#include "client/groups.h"
+#include "client/groups/groups.h"
 #include "runtime/simulated/random.h"
 #include "workload.h"
 

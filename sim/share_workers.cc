@@ -1,6 +1,6 @@
 // Share group members (KIP-932). They accept, release or reject records, or leave them unacknowledged, and disconnect
 // without leaving. Each share session covers one partition.
-#include "client/configs.h"
+#include "client/admin/configs.h"
 #include "protocol/messages/alter_share_group_offsets_request.h"
 #include "protocol/messages/alter_share_group_offsets_response.h"
 #include "protocol/messages/describe_share_group_offsets_request.h"

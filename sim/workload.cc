@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/topics.h"
+#include "client/admin/topics.h"
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
 

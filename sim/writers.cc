@@ -1,6 +1,6 @@
 // Transactional producers whose transactions each write to several partitions. Several writers share a transactional
 // id, so a starting writer fences the others in the middle of their transactions.
-#include "client/transactions.h"
+#include "client/admin/transactions.h"
 #include "recorded_transactions.h"
 
 namespace moldau::sim {

@@ -5,7 +5,7 @@
 #include <iterator>
 
 #include "client/fetcher.h"
-#include "client/groups.h"
+#include "client/groups/groups.h"
 #include "client/offsets.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/fetch_response.h"

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "client/groups.h"
-#include "client/share_groups.h"
-#include "client/topics.h"
+#include "client/admin/topics.h"
+#include "client/groups/groups.h"
+#include "client/groups/share_groups.h"
 #include "protocol/batch_builder.h"
 #include "protocol/messages/delete_records_request.h"
 #include "protocol/messages/delete_records_response.h"

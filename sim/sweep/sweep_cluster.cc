@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/nodes.h"
-#include "client/reassignments.h"
-#include "client/topics.h"
+#include "client/admin/nodes.h"
+#include "client/admin/reassignments.h"
+#include "client/admin/topics.h"
 
 namespace moldau::sim {
 

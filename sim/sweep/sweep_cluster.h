@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "client/topics.h"
+#include "client/admin/topics.h"
 #include "corruption/corruption.h"
 #include "sweep/blocking_client.h"
 #include "sweep/ledger.h"

@@ -8,12 +8,12 @@
 #include <unordered_map>
 
 #include "broker/describe_limiter.h"
-#include "broker/fetch_session.h"
+#include "broker/fetch/fetch_session.h"
+#include "broker/fetch/share_sessions.h"
 #include "broker/metered_client.h"
 #include "broker/notable_writers.h"
 #include "broker/rejection.h"
 #include "broker/request_memory.h"
-#include "broker/share_sessions.h"
 #include "protocol/response_budget.h"
 #include "replicas/replicas.h"
 #include "security/authorizer.h"

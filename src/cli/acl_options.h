@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "cli/arguments.h"
-#include "client/acls.h"
+#include "client/admin/acls.h"
 
 namespace moldau::cli {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/acls.h"
+#include "client/admin/acls.h"
 
 namespace moldau::cli {
 

@@ -8,8 +8,8 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/units.h"
-#include "client/log_directories.h"
-#include "client/nodes.h"
+#include "client/admin/log_directories.h"
+#include "client/admin/nodes.h"
 
 namespace moldau::cli {
 

@@ -9,7 +9,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/units.h"
-#include "client/nodes.h"
+#include "client/admin/nodes.h"
 #include "doctor/durability_baseline.h"
 
 namespace moldau::cli {

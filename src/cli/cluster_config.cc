@@ -8,7 +8,7 @@
 #include "cli/settings.h"
 #include "cli/table.h"
 #include "cli/units.h"
-#include "client/configs.h"
+#include "client/admin/configs.h"
 #include "metadata/config/config_tables.h"
 
 namespace moldau::cli {

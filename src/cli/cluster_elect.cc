@@ -9,9 +9,9 @@
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/units.h"
-#include "client/log_directories.h"
-#include "client/nodes.h"
-#include "client/reassignments.h"
+#include "client/admin/log_directories.h"
+#include "client/admin/nodes.h"
+#include "client/admin/reassignments.h"
 
 namespace moldau::cli {
 

@@ -9,7 +9,7 @@
 #include "cli/key_value.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/features.h"
+#include "client/admin/features.h"
 #include "metadata/features.h"
 
 namespace moldau::cli {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "client/nodes.h"
-#include "client/reassignments.h"
+#include "client/admin/nodes.h"
+#include "client/admin/reassignments.h"
 
 namespace moldau::cli {
 

@@ -8,7 +8,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/units.h"
-#include "client/nodes.h"
+#include "client/admin/nodes.h"
 
 namespace moldau::cli {
 

@@ -3,7 +3,7 @@
 #include "cli/cluster_health.h"
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "client/configs.h"
+#include "client/admin/configs.h"
 
 namespace moldau::cli {
 

@@ -5,8 +5,8 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "client/nodes.h"
-#include "client/voters.h"
+#include "client/admin/nodes.h"
+#include "client/admin/voters.h"
 
 namespace moldau::cli {
 

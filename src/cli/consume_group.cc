@@ -9,7 +9,7 @@
 #include <span>
 
 #include "cli/consume.h"
-#include "client/group_consumer.h"
+#include "client/groups/group_consumer.h"
 #include "client/offsets.h"
 #include "runtime/scope.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/readable.h"
-#include "client/configs.h"
-#include "client/groups.h"
+#include "client/admin/configs.h"
+#include "client/groups/groups.h"
 
 namespace moldau::cli {
 

@@ -5,7 +5,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/units.h"
-#include "client/log_directories.h"
+#include "client/admin/log_directories.h"
 
 namespace moldau::cli {
 

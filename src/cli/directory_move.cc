@@ -4,7 +4,7 @@
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/units.h"
-#include "client/log_directories.h"
+#include "client/admin/log_directories.h"
 
 namespace moldau::cli {
 

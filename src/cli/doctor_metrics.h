@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "admin/http_server.h"
-#include "doctor/detectors.h"
+#include "doctor/detectors/detectors.h"
 
 namespace moldau::cli {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/readable.h"
-#include "doctor/formatting.h"
+#include "doctor/detectors/formatting.h"
 
 namespace moldau::cli {
 

@@ -4,7 +4,7 @@
 #include <boost/json/object.hpp>
 #include <string>
 
-#include "doctor/detectors.h"
+#include "doctor/detectors/detectors.h"
 
 namespace moldau::cli {
 

@@ -6,7 +6,7 @@
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/settings.h"
-#include "client/configs.h"
+#include "client/admin/configs.h"
 
 namespace moldau::cli {
 

@@ -6,7 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "client/groups.h"
+#include "client/groups/groups.h"
 
 namespace moldau::cli {
 

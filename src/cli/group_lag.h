@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/share_groups.h"
+#include "client/groups/share_groups.h"
 
 namespace moldau::cli {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/group_lag.h"
-#include "client/configs.h"
+#include "client/admin/configs.h"
 
 namespace moldau::cli {
 

@@ -15,7 +15,7 @@
 #include "base/letter_case.h"
 #include "base/log.h"
 #include "base/version.h"
-#include "broker/broker_metrics.h"
+#include "broker/metrics/broker_metrics.h"
 #include "cli/console/console.h"
 
 namespace moldau::cli {

@@ -7,7 +7,7 @@
 
 #include "cli/arguments.h"
 #include "cli/context.h"
-#include "client/quotas.h"
+#include "client/admin/quotas.h"
 
 namespace moldau::cli {
 

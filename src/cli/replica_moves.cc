@@ -11,7 +11,7 @@
 #include "cli/replication_throttle.h"
 #include "cli/table.h"
 #include "cli/units.h"
-#include "client/log_directories.h"
+#include "client/admin/log_directories.h"
 
 namespace moldau::cli {
 

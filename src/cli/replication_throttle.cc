@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "client/configs.h"
+#include "client/admin/configs.h"
 
 namespace moldau::cli {
 

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "cli/dead_letters.h"
-#include "client/configs.h"
+#include "client/admin/configs.h"
 #include "client/transactional_producer.h"
 
 namespace moldau::cli {

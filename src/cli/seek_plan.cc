@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "client/share_groups.h"
+#include "client/groups/share_groups.h"
 
 namespace moldau::cli {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/partition_list.h"
-#include "client/groups.h"
+#include "client/groups/groups.h"
 
 namespace moldau::cli {
 

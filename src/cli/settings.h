@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "client/topics.h"
+#include "client/admin/topics.h"
 
 namespace moldau::cli {
 

@@ -7,7 +7,7 @@
 #include "base/readable.h"
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "client/schedules.h"
+#include "client/admin/schedules.h"
 
 namespace moldau::cli {
 

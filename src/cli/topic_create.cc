@@ -6,7 +6,7 @@
 #include "cli/commands.h"
 #include "cli/key_value.h"
 #include "cli/session.h"
-#include "client/topics.h"
+#include "client/admin/topics.h"
 #include "doctor/schedule_settings.h"
 
 namespace moldau::cli {

@@ -6,7 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "client/topics.h"
+#include "client/admin/topics.h"
 
 namespace moldau::cli {
 

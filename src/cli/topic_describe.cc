@@ -12,8 +12,8 @@
 #include "cli/table.h"
 #include "cli/topic_schedule.h"
 #include "cli/units.h"
+#include "client/admin/topics.h"
 #include "client/offsets.h"
-#include "client/topics.h"
 
 namespace moldau::cli {
 

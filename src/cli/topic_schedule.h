@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "client/schedules.h"
-#include "client/topics.h"
+#include "client/admin/schedules.h"
+#include "client/admin/topics.h"
 
 namespace moldau::cli {
 

@@ -12,7 +12,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/units.h"
-#include "client/transactions.h"
+#include "client/admin/transactions.h"
 
 namespace moldau::cli {
 

@@ -5,7 +5,7 @@
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/transactions.h"
+#include "client/admin/transactions.h"
 
 namespace moldau::cli {
 

@@ -12,7 +12,7 @@
 #include "cli/context.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/scram_users.h"
+#include "client/admin/scram_users.h"
 
 namespace moldau::cli {
 

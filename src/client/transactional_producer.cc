@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "client/offset_commit_request.h"
+#include "client/groups/offset_commit_request.h"
 #include "protocol/messages/add_offsets_to_txn_request.h"
 #include "protocol/messages/add_offsets_to_txn_response.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "client/groups.h"
+#include "client/groups/groups.h"
 #include "client/producer.h"
 
 namespace moldau::client {

@@ -13,12 +13,12 @@
 
 #include "base/alarm_level.h"
 #include "base/bytes.h"
+#include "client/admin/configs.h"
+#include "client/admin/nodes.h"
+#include "client/admin/schedules.h"
 #include "client/cluster.h"
-#include "client/configs.h"
 #include "client/dead_letter.h"
-#include "client/groups.h"
-#include "client/nodes.h"
-#include "client/schedules.h"
+#include "client/groups/groups.h"
 #include "protocol/messages/describe_producers_response.h"
 
 namespace moldau::doctor {

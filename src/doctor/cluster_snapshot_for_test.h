@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "doctor/detectors.h"
+#include "doctor/detectors/detectors.h"
 
 namespace moldau::doctor {
 

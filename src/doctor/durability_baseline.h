@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/configs.h"
+#include "client/admin/configs.h"
 
 namespace moldau::doctor {
 

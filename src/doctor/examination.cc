@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "doctor/collectors.h"
+#include "doctor/collectors/collectors.h"
 
 namespace moldau::doctor {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/configs.h"
+#include "client/admin/configs.h"
 #include "client/fetched_records.h"
 
 namespace moldau::doctor {

@@ -14,8 +14,8 @@
 #include "replicas/incarnation.h"
 #include "runtime/descriptor_budget.h"
 #include "server/controller_options.h"
-#include "server/lockout.h"
-#include "server/node_principals.h"
+#include "server/startup/lockout.h"
+#include "server/startup/node_principals.h"
 
 namespace moldau::server {
 

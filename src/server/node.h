@@ -13,7 +13,7 @@
 
 #include "base/metrics.h"
 #include "broker/broker.h"
-#include "broker/broker_stats.h"
+#include "broker/metrics/broker_stats.h"
 #include "coordinators/group_coordinators.h"
 #include "coordinators/remote_verifier.h"
 #include "coordinators/share_coordinators.h"
@@ -36,10 +36,10 @@
 #include "replicas/maintenance/withdrawals.h"
 #include "replicas/unclean_shutdown.h"
 #include "runtime/network.h"
-#include "server/node_listeners.h"
+#include "server/network/node_listeners.h"
+#include "server/network/node_security.h"
+#include "server/network/shard_sessions.h"
 #include "server/node_quorum.h"
-#include "server/node_security.h"
-#include "server/shard_sessions.h"
 
 namespace moldau::server {
 

@@ -5,9 +5,9 @@
 
 #include <map>
 
+#include "client/admin/topics.h"
 #include "client/fetcher.h"
 #include "client/producer.h"
-#include "client/topics.h"
 #include "protocol/messages/create_topics_response.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"

@@ -59,7 +59,7 @@ def test_survival_table():
     """Each row of the fault tolerance table in docs/clusters.md refers to an existing test."""
     section = (ROOT / "docs" / "clusters.md").read_text().split("## Fault tolerance")[1].split("\n## ")[0]
     rows = [line for line in section.splitlines() if line.startswith("|")][2:]
-    sources = "".join(path.read_text() for path in (ROOT / "src" / "server").glob("*_test.cc"))
+    sources = "".join(path.read_text() for path in (ROOT / "src" / "server").rglob("*_test.cc"))
     known = {".".join(test) for test in re.findall(r"TEST(?:_F)?\((\w+),\s*(\w+)\)", sources)}
     known |= {path.name for path in (ROOT / "tests").glob("**/test_*.py")}
     check(rows, "the table is missing")

@@ -6,7 +6,7 @@
 #include "base/mutant.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
-#include "broker/fetch_read.h"
+#include "broker/fetch/fetch_read.h"
 #include "broker/leader_hint.h"
 #include "broker/metered_request.h"
 #include "broker/reply.h"

@@ -12,7 +12,7 @@
 #include "base/result.h"
 #include "client/security.h"
 #include "runtime/network.h"
-#include "server/node_listeners.h"
+#include "server/network/node_listeners.h"
 
 namespace moldau::cli::console {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/topics.h"
+#include "client/admin/topics.h"
 
 namespace moldau::cli::console {
 

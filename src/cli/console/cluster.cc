@@ -4,9 +4,9 @@
 #include "cli/console/handlers.h"
 #include "cli/doctor_report.h"
 #include "cli/settings.h"
-#include "client/configs.h"
-#include "client/log_directories.h"
-#include "client/nodes.h"
+#include "client/admin/configs.h"
+#include "client/admin/log_directories.h"
+#include "client/admin/nodes.h"
 #include "doctor/examination.h"
 #include "doctor/rebalances.h"
 

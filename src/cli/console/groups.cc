@@ -8,8 +8,8 @@
 #include "cli/group_output.h"
 #include "cli/seek_plan.h"
 #include "cli/settings.h"
-#include "client/configs.h"
-#include "client/nodes.h"
+#include "client/admin/configs.h"
+#include "client/admin/nodes.h"
 
 namespace moldau::cli::console {
 

@@ -1,4 +1,4 @@
-#include "client/topics.h"
+#include "client/admin/topics.h"
 
 #include <fmt/format.h>
 
@@ -10,8 +10,8 @@
 #include "cli/console/handlers.h"
 #include "cli/settings.h"
 #include "cli/topic_schedule.h"
-#include "client/log_directories.h"
-#include "client/nodes.h"
+#include "client/admin/log_directories.h"
+#include "client/admin/nodes.h"
 #include "client/offsets.h"
 
 namespace moldau::cli::console {

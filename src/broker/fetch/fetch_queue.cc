@@ -1,0 +1,74 @@
+#include "broker/fetch/fetch_queue.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "runtime/guarded.h"
+
+namespace moldau::broker {
+
+// Uses shared state instead of cross-shard messages, so that a change wakes a shard only if a fetch is waiting there,
+// and a fetch sent after a produce response cannot arrive before the notification for those records.
+struct FiredList {
+  std::vector<std::shared_ptr<ItemWatch>> watches;
+  std::shared_ptr<replicas::FetchWatch> waiter;
+  bool is_closed = false;
+};
+struct FiredWatches : runtime::Guarded<FiredList> {};
+
+void ItemWatch::fire() {
+  if (!MOLDAU_MUTANT("watch-armed-only-once")) is_armed_ = false;
+  std::shared_ptr<replicas::FetchWatch> waiter;
+  fired_->with([&](FiredList& fired) {
+    if (fired.is_closed) return;
+    fired.watches.push_back(shared_from_this());
+    waiter = std::move(fired.waiter);
+  });
+  if (waiter != nullptr) waiter->fire();
+}
+
+FetchQueue::FetchQueue() : fired_(std::make_shared<FiredWatches>()) {}
+
+FetchQueue::~FetchQueue() {
+  fired_->with([](FiredList& fired) { fired = {.is_closed = true}; });  // breaks the reference cycle
+}
+
+void FetchQueue::add(FetchItem& item) {
+  if (item.rank == 0) move_to_end(item);
+  item.is_idle = false;
+  if (!std::exchange(item.is_queued, true)) items_.push_back(&item);
+}
+
+void FetchQueue::remove_idle() {
+  for (FetchItem* item : items_) item->is_queued = !item->is_idle;
+  std::erase_if(items_, [](const FetchItem* item) { return !item->is_queued; });
+}
+
+std::vector<FetchItem*> FetchQueue::unread(bool watches) {
+  fired_->with([this](FiredList& fired) {
+    for (const auto& watch : fired.watches)
+      if (!watch->is_done()) add(watch->item_);
+    fired.watches.clear();
+  });
+  if (!std::ranges::is_sorted(items_, {}, &FetchItem::rank)) std::ranges::sort(items_, {}, &FetchItem::rank);
+  std::vector<FetchItem*> unread;
+  unread.reserve(items_.size());
+  for (FetchItem* item : items_) {
+    if (item->is_idle) continue;
+    item->idle_offset = -1;
+    if (watches && item->watch == nullptr) item->watch = std::make_shared<ItemWatch>(fired_, *item);
+    unread.push_back(item);
+  }
+  return unread;
+}
+
+void FetchQueue::notify(std::shared_ptr<replicas::FetchWatch> waiter) {
+  fired_->with([&](FiredList& fired) {
+    if (fired.watches.empty() || MOLDAU_MUTANT("change-during-read-missed"))
+      fired.waiter = std::move(waiter);
+    else
+      waiter->fire();
+  });
+}
+
+}  // namespace moldau::broker

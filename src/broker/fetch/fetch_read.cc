@@ -1,0 +1,232 @@
+#include "broker/fetch/fetch_read.h"
+
+#include "base/mutant.h"
+#include "broker/partition_requests.h"
+
+namespace moldau::broker {
+
+using protocol::ErrorCode;
+using replicas::Partition;
+using runtime::task;
+
+namespace {
+
+constexpr int16_t first_fetch_read_version_by_id = 13;
+constexpr int16_t first_version_from_followers = 11;
+
+// The bytes that the partitions of one shard may still return.
+struct Budget {
+  uint64_t bytes = 0;
+  size_t files = 0;                  // files that the response may still open
+  uint64_t copied_bytes = 64 << 10;  // bytes that may still be copied into memory
+  bool has_data = false;
+};
+
+struct FetchCall {
+  security::Authorized access;
+  replicas::PartitionKey key;
+  FetchItem* item = nullptr;
+  FetchedPartition* result = nullptr;
+  Budget* budget = nullptr;  // the budget of the partition's owning shard
+  const FetchOptions* options = nullptr;
+  const metadata::MetadataImage* image = nullptr;
+
+  // Followers fetch from the leader, and their fetches confirm its leadership. While there is no leader, replicas
+  // recover missing records from each other (replicas/unclean_shutdown.h). Consumers may fetch from any replica
+  // (KIP-392).
+  [[nodiscard]] bool accepts(const Partition& partition) const {
+    if (options->follower) return partition.is_leader() || partition.leader_id() == metadata::no_leader;
+    return partition.is_leader() ? partition.may_serve_as_leader() : options->version >= first_version_from_followers;
+  }
+
+  [[nodiscard]] task<void> run(Partition& partition) const { return read_one(*this, partition); }
+  void reject(ErrorCode error) const { broker::reject(*result, error); }
+
+ private:
+  static task<void> read_one(const FetchCall& call, Partition& partition);
+};
+
+void set_read_result(FetchedPartition& result, replicas::ReadResult read, bool read_committed) {
+  auto& data = result.data;
+  data.high_watermark = read.high_watermark;
+  data.last_stable_offset = read.last_stable_offset;
+  data.log_start_offset = read.log_start_offset;
+  data.aborted_transactions.reset();
+  if (read.diverging_epoch) {
+    data.diverging_epoch.epoch = read.diverging_epoch->epoch;
+    data.diverging_epoch.end_offset = read.diverging_epoch->end_offset;
+    result.completes_fetch = true;
+    return;
+  }
+  if (read_committed) {
+    data.aborted_transactions.emplace();
+    for (const storage::AbortedRange& aborted : read.aborted) {
+      auto& entry = data.aborted_transactions->emplace_back();
+      entry.producer_id = aborted.producer_id.value();
+      entry.first_offset = aborted.first_offset.value();
+    }
+  }
+  result.file = std::move(read.file);
+  result.position = read.position;
+  result.bytes = std::move(read.bytes);
+  result.size_bytes = read.size_bytes;
+}
+
+void drop_records(FetchedPartition& result) {
+  result.file = nullptr;
+  result.bytes.clear();
+  result.size_bytes = 0;
+}
+
+// The preferred read replica for a consumer in `rack` (KIP-392): the most caught-up in-sync replica in that rack that
+// has the fetch offset. Returns -1 to read from the leader.
+int32_t preferred_replica(const Partition& partition, const metadata::MetadataImage& image, std::string_view rack,
+                          std::string_view listener, Offset offset) {
+  if (!partition.is_leader()) return -1;
+  const auto is_in_rack = [&](int32_t id) {
+    const metadata::Broker* broker = image.find_broker(id);
+    return broker != nullptr && broker->rack == rack && !broker->fenced && broker->find_endpoint(listener) != nullptr;
+  };
+  if (is_in_rack(partition.leader_id())) return -1;
+  const replication::Follower* best = nullptr;
+  for (const replication::Follower& follower : partition.leader_state()->followers()) {
+    const bool has_offset = follower.log_start <= offset && offset <= follower.log_end;
+    if (!follower.is_in_isr || !has_offset || !is_in_rack(follower.broker)) continue;
+    if (best == nullptr || follower.log_end > best->log_end) best = &follower;
+  }
+  return best == nullptr ? -1 : best->broker;
+}
+
+// Like Kafka, checks the leader epoch before the offset (KIP-320). Otherwise a stale replica could return
+// OFFSET_OUT_OF_RANGE and cause a needless offset reset. The caller has validated the topic and partition.
+task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
+  FetchItem& item = *call.item;
+  if (const ErrorCode fenced = partition.check_leader_epoch(item.current_leader_epoch); fenced != ErrorCode::none)
+    co_return call.reject(fenced);
+  // Arm the watch before the read, which may suspend, so that no change is missed.
+  if (item.watch != nullptr && item.watch->arm()) partition.add_watch(item.watch, call.options->follower.has_value());
+  const auto item_max_bytes = static_cast<uint64_t>(std::max(item.max_bytes, 0));
+  replicas::ReadOptions options{.last_fetched_epoch = item.last_fetched_epoch,
+                                .read_committed = call.options->read_committed,
+                                .max_bytes = std::min(call.budget->bytes, item_max_bytes),
+                                .min_one_batch = !call.budget->has_data,
+                                .max_copied_bytes = call.budget->copied_bytes};
+  if (call.options->follower)
+    options.follower = {.broker = call.options->follower->first,
+                        .broker_epoch = call.options->follower->second,
+                        .log_start = Offset(item.log_start_offset),
+                        .watch = item.watch.get()};
+  if (!call.options->rack.empty()) {
+    call.result->data.preferred_read_replica = preferred_replica(partition, *call.image, call.options->rack,
+                                                                 call.options->listener, Offset(item.fetch_offset));
+    if (call.result->data.preferred_read_replica >= 0) {
+      options.max_bytes = 0;
+      partition.record_follower_reader();
+    }
+  }
+  const auto keep_alive = partition.shared_from_this();  // the partition may be deleted during the read
+  replicas::ReadResult read = co_await partition.read(Offset(item.fetch_offset), std::move(options));
+  if (read.error != ErrorCode::none) {
+    call.result->data.aborted_transactions.reset();
+    const bool is_from_broker = call.options->follower || call.options->is_debugging;
+    co_return call.reject(is_from_broker ? read.error : partition.error_for_consumer(read.error));
+  }
+  call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
+  if (read.file != nullptr && --call.budget->files == 0) {
+    call.budget->bytes = 0;
+    call.result->completes_fetch = true;
+  }
+  call.budget->copied_bytes -= read.bytes.size();
+  call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
+  item.last_offsets = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
+  item.is_idle = read.is_idle && call.result->data.preferred_read_replica < 0;
+  if (read.size_bytes > 0 && !call.options->follower && call.options->rack.empty())
+    item.idle_offset = call.options->read_committed ? read.last_stable_offset : read.high_watermark;
+  // Propagate a new high watermark immediately if consumers fetch from followers (KIP-392). This requires a session:
+  // without one, the last sent value is unknown, and the follower would fetch in a tight loop.
+  if (call.options->follower && partition.has_follower_readers() && item.sent_high_watermark >= 0)
+    call.result->completes_fetch |= read.high_watermark != item.sent_high_watermark;
+  call.result->is_throttled = call.options->follower && partition.is_throttled_as_leader();
+  set_read_result(*call.result, std::move(read), call.options->read_committed);
+  if (call.result->data.preferred_read_replica >= 0) {  // redirect the consumer
+    drop_records(*call.result);
+    call.result->completes_fetch = true;
+  }
+}
+
+// Each shard reads with the full budget, so enforce the total here, in item order. The first partition with data is
+// always kept, so that an oversized batch cannot stall the consumer (KIP-74).
+void enforce_fetch_budget(std::vector<FetchedPartition>& results, uint64_t budget_bytes,
+                          replicas::ReplicationThrottle& throttle) {
+  bool has_data = false;
+  for (FetchedPartition& result : results) {
+    if (result.size_bytes == 0) continue;
+    if (has_data && result.size_bytes > budget_bytes) {
+      if (result.is_throttled && !MOLDAU_MUTANT("unsent-records-throttled")) throttle.refund(result.size_bytes);
+      drop_records(result);
+      result.data.aborted_transactions.reset();
+      continue;
+    }
+    budget_bytes -= std::min(budget_bytes, result.size_bytes);
+    has_data = true;
+  }
+}
+
+}  // namespace
+
+void reject(FetchedPartition& result, ErrorCode error) {
+  result.data.error_code = error;
+  result.data.high_watermark = -1;
+  result.data.last_stable_offset = -1;
+  result.data.log_start_offset = -1;
+  result.completes_fetch = true;
+}
+
+FetchedPartition idle_result(const FetchItem& item, bool read_committed) {
+  FetchedPartition result;
+  result.data.partition_index = item.partition;
+  set_read_result(result,
+                  {.high_watermark = item.last_offsets.high_watermark,
+                   .last_stable_offset = item.last_offsets.last_stable_offset,
+                   .log_start_offset = item.last_offsets.log_start_offset},
+                  read_committed);
+  return result;
+}
+
+task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas, std::span<FetchItem* const> items,
+                                                    const metadata::MetadataImage& image,
+                                                    security::Gate<protocol::ApiKey::fetch> gate,
+                                                    const FetchOptions& options) {
+  const auto budget_bytes = static_cast<uint64_t>(std::max(options.max_bytes, 0));
+  std::vector<FetchedPartition> results(items.size());
+  std::vector<Budget> budgets(replicas.shards.size(), {.bytes = budget_bytes, .files = options.max_files});
+  std::vector<FetchCall> calls;
+  calls.reserve(results.size());
+  const bool by_id = options.version >= first_fetch_read_version_by_id;
+  for (size_t i = 0; i < results.size(); ++i) {
+    FetchItem& item = *items[i];
+    results[i].data.partition_index = item.partition;
+    const auto resolved = resolve_topic<security::Operation::read>(gate, image, item.topic,
+                                                                   by_id ? std::optional(item.topic_id) : std::nullopt);
+    if (!resolved) {
+      reject(results[i], resolved.error());
+    } else if (!resolved->has(item.partition)) {
+      reject(results[i], ErrorCode::unknown_topic_or_partition);
+    } else {
+      results[i].topic_id = resolved->topic->id;
+      const runtime::Shard& owner = replicas.shard_of(resolved->topic->id, item.partition).shard;
+      calls.push_back({.access = resolved->access,
+                       .key = {resolved->topic->id, item.partition},
+                       .item = &item,
+                       .result = &results[i],
+                       .budget = &budgets[static_cast<size_t>(owner.index())],
+                       .options = &options,
+                       .image = &image});
+    }
+  }
+  co_await call_partitions(replicas, std::move(calls), options.metered_client);
+  if (replicas.shards.size() > 1) enforce_fetch_budget(results, budget_bytes, replicas.leader_throttle);
+  co_return results;
+}
+
+}  // namespace moldau::broker

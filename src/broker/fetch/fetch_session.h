@@ -1,0 +1,109 @@
+// Fetch sessions (KIP-227): the node remembers which partitions a client fetches, so that requests and responses
+// contain only changes.
+//
+// Each shard has a cache for its connections. If a session is unknown, the client gets FETCH_SESSION_ID_NOT_FOUND and
+// falls back to a full fetch. This code does not read logs: FetchContext::unread() returns the partitions to read, and
+// FetchContext::include() decides which results go into the response. See docs/internals/fetch.md.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "broker/fetch/fetch_queue.h"
+#include "broker/fetch/session_memory.h"
+#include "protocol/error_code.h"
+#include "protocol/messages/fetch_request.h"
+#include "protocol/messages/fetch_response.h"
+
+namespace moldau::broker {
+
+// The inputs to a read other than the item and its partition. When they change, all idle items must be read again.
+struct ReadConditions {
+  int16_t version = 0;
+  bool read_committed = false;
+  std::optional<std::pair<int32_t, int64_t>> follower;  // broker id and broker epoch
+  size_t rack_hash = 0;
+  uint64_t acl_version = 0;
+  int64_t leadership_check = 0;  // changes when leadership must be revalidated
+  friend bool operator==(const ReadConditions&, const ReadConditions&) = default;
+};
+
+struct FetchItemKey {
+  std::string topic;
+  Uuid topic_id;
+  int32_t partition = 0;
+  friend bool operator==(const FetchItemKey&, const FetchItemKey&) = default;
+  struct Hash {
+    size_t operator()(const FetchItemKey& key) const;
+  };
+};
+
+// A sessionless request uses a temporary session with id 0.
+struct FetchSession {
+  explicit FetchSession(std::shared_ptr<SessionMemory> memory) : size(std::move(memory)) {}
+
+  SessionSize size;
+  int32_t id = 0;
+  std::string owner;  // only this principal can use or close the session
+  int32_t next_epoch = 1;
+  bool by_topic_id = false;
+  bool privileged = false;  // belongs to a follower
+  int64_t created_us = 0;
+  int64_t last_used_us = 0;
+  std::shared_ptr<bool> lease = std::make_shared<bool>();  // also held by the in-flight request
+  std::unordered_map<FetchItemKey, FetchItem, FetchItemKey::Hash> items;
+  std::vector<FetchItem> request_items;  // instead of `items` if the id is 0; a partition may be repeated
+  FetchQueue queue;
+  ReadConditions conditions;  // as of the last read
+};
+
+// The state of one fetch request.
+struct FetchContext {
+  protocol::ErrorCode error = protocol::ErrorCode::none;  // if set, `session` is null
+  bool is_incremental = false;
+  std::shared_ptr<FetchSession> session;
+  std::shared_ptr<bool> lease;  // keeps the session marked as in use
+
+  [[nodiscard]] bool is_empty() const { return session->items.empty() && session->request_items.empty(); }
+  // The items to read now, in order. They have watches unless this is their only read.
+  [[nodiscard]] std::vector<FetchItem*> unread(const ReadConditions& conditions, bool may_wait) const;
+  // Whether the response must include this partition. Updates the session, so call it exactly once for each queued
+  // item, in order.
+  [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
+                             bool has_records) const;
+};
+
+class FetchSessionCache {
+ public:
+  // Keeps at most `slots` sessions within `memory`; further clients fetch without a session. Give each shard a
+  // different `seed`, so that their session ids differ.
+  FetchSessionCache(size_t slots, uint64_t seed, SessionMemory memory = {})
+      : slots_(slots), memory_(std::make_shared<SessionMemory>(memory)), next_random_(seed) {}
+
+  // `caller` is the client's principal.
+  [[nodiscard]] FetchContext open(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
+                                  const std::string& caller = {});
+
+  [[nodiscard]] size_t size() const { return sessions_.size(); }
+  [[nodiscard]] uint64_t evictions() const { return evictions_; }
+
+ private:
+  [[nodiscard]] FetchContext open_full(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
+                                       const std::string& caller);
+  [[nodiscard]] FetchContext open_incremental(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
+                                              const std::string& caller);
+  [[nodiscard]] FetchContext open_sessionless(const protocol::FetchRequest& request, size_t item_count) const;
+  [[nodiscard]] bool make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us);
+  [[nodiscard]] int32_t new_id();
+
+  size_t slots_;
+  std::shared_ptr<SessionMemory> memory_;
+  uint64_t next_random_;
+  uint64_t evictions_ = 0;
+  std::unordered_map<int32_t, std::shared_ptr<FetchSession>> sessions_;
+};
+
+}  // namespace moldau::broker

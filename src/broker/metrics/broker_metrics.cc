@@ -1,0 +1,168 @@
+#include "broker/metrics/broker_metrics.h"
+
+#include "broker/metrics/log_families.h"
+
+namespace moldau::broker {
+
+namespace {
+
+MetricFamily& family(std::vector<MetricFamily>& families, std::string name, std::string help) {
+  return families.emplace_back(
+      MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
+}
+
+void add_gauge(std::vector<MetricFamily>& families, std::string name, std::string help, auto value) {
+  family(families, std::move(name), std::move(help)).samples.push_back({.value = static_cast<double>(value)});
+}
+
+void add_logs(std::vector<MetricFamily>& families, const BrokerStats& stats, SeriesGranularity series) {
+  LogFamilies logs(families, stats, series, [](const LogStats&) { return true; });
+  logs.add("moldau_log_size_bytes", "Total size of a partition's log segments.",
+           [](const LogStats& log) { return log.size_bytes; });
+  logs.add("moldau_log_start_offset", "Log start offset of a partition.",
+           [](const LogStats& log) { return log.start_offset; });
+  logs.add("moldau_log_end_offset", "Log end offset of a partition.",
+           [](const LogStats& log) { return log.end_offset; });
+  logs.add(
+      "moldau_log_unstable_records",
+      "Records between the last stable offset and the high watermark, not yet visible to read_committed consumers.",
+      [](const LogStats& log) { return log.unstable_records; });
+  logs.add("moldau_log_segments", "Number of log segments in a partition.",
+           [](const LogStats& log) { return log.segments; });
+
+  // Apache Kafka's per-partition metrics, under their JMX exporter names.
+  LogFamilies leader_logs(families, stats, series, [](const LogStats& log) { return log.is_leader; });
+  leader_logs.add("kafka_cluster_partition_replicascount", "Number of replicas of a partition.",
+                  [](const LogStats& log) { return log.state->replicas.size(); });
+  leader_logs.add("kafka_cluster_partition_underminisr",
+                  "1 if the ISR is below min.insync.replicas, so acks=all writes are rejected.",
+                  [](const LogStats& log) { return log.is_under_min_isr; });
+  leader_logs.add("kafka_cluster_partition_atminisr",
+                  "1 if the ISR is at min.insync.replicas, so losing one more replica will block acks=all writes.",
+                  [](const LogStats& log) { return log.is_at_min_isr; });
+}
+
+void add_partition_counts(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+  const auto count = [&](bool LogStats::* flag) { return std::ranges::count(all_logs(stats), true, flag); };
+  add_gauge(families, "moldau_partitions", "Partition replicas hosted by this broker.",
+            std::ranges::distance(all_logs(stats)));
+  add_gauge(families, "moldau_leader_partitions", "Partitions that this broker leads.", count(&LogStats::is_leader));
+  add_gauge(families, "moldau_under_replicated_partitions",
+            "Partitions led by this broker that have a replica outside the ISR.",
+            count(&LogStats::is_under_replicated));
+  add_gauge(
+      families, "moldau_under_min_isr_partitions",
+      "Partitions led by this broker that reject acks=all writes because the ISR is smaller than min.insync.replicas.",
+      count(&LogStats::is_under_min_isr));
+}
+
+// Cluster-wide metrics, reported by controllers.
+void add_cluster(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+  const metadata::MetadataImage& image = *stats.image;
+  size_t offline = 0;
+  size_t non_preferred = 0;
+  for (const auto& [id, topic] : image.topics_by_id)
+    for (const metadata::Partition& partition : topic->partitions) {
+      if (partition.leader == metadata::no_leader) ++offline;
+      if (!partition.replicas.empty() && partition.leader != partition.replicas.front()) ++non_preferred;
+    }
+  const auto fenced = std::ranges::count_if(image.brokers, [](const auto& broker) { return broker.second->fenced; });
+  add_gauge(families, "moldau_active_controller", "1 on the active controller.", stats.is_active_controller);
+  add_gauge(families, "moldau_missing_voters", "Voters that have not fetched from this active controller for 10 s.",
+            stats.missing_voters);
+  add_gauge(families, "moldau_active_brokers", "Active (unfenced) brokers in the cluster.",
+            static_cast<int64_t>(image.brokers.size()) - fenced);
+  add_gauge(families, "moldau_fenced_brokers", "Fenced brokers in the cluster: down, isolated or full.", fenced);
+  add_gauge(families, "moldau_cluster_topics", "Topics in the cluster.", image.topics_by_id.size());
+  add_gauge(families, "moldau_cluster_partitions", "Partitions in the cluster.", image.partition_count);
+  add_gauge(families, "moldau_offline_partitions", "Partitions in the cluster that have no leader.", offline);
+  add_gauge(families, "moldau_not_preferred_leaders",
+            "Partitions in the cluster that are not led by their preferred replica.", non_preferred);
+}
+
+void add_groups(std::vector<MetricFamily>& families, const BrokerStats& stats) {
+  const auto add = [&](std::string name, std::string help, auto value_of) {
+    MetricFamily& metric = family(families, std::move(name), std::move(help));
+    for (const GroupOffset& offset : stats.offsets)
+      if (const std::optional<double> value = value_of(offset))
+        metric.samples.push_back({.labels = {{"group", offset.group},
+                                             {"topic", offset.topic},
+                                             {"partition", std::to_string(offset.partition)}},
+                                  .value = *value});
+  };
+  using Value = std::optional<double>;
+  add("moldau_group_committed_offset", "Committed offset of a group.",
+      [](const GroupOffset& offset) -> Value { return static_cast<double>(offset.offset); });
+  add("moldau_group_lag_records", "Consumer lag of a group, in records.", [](const GroupOffset& offset) {
+    return offset.lag ? Value(static_cast<double>(offset.lag->records)) : std::nullopt;
+  });
+  add("moldau_group_lag_seconds", "Consumer lag of a group, as the age of the first unconsumed record.",
+      [](const GroupOffset& offset) { return offset.lag ? Value(offset.lag->seconds) : std::nullopt; });
+  MetricFamily& groups = family(families, "moldau_groups", "Groups by type and state.");
+  for (const auto& [kind, count] : stats.groups.groups)
+    groups.samples.push_back({.labels = {{"type", std::string(kind.first)}, {"state", std::string(kind.second)}},
+                              .value = static_cast<double>(count)});
+  MetricFamily& members = family(families, "moldau_group_members", "Number of members in a group.");
+  for (const auto& [group, count] : stats.members)
+    members.samples.push_back({.labels = {{"group", group}}, .value = static_cast<double>(count)});
+  add_gauge(families, "moldau_group_series_omitted", "Offsets and groups omitted from this scrape to limit memory use.",
+            stats.omitted_group_series);
+  add_gauge(families, "moldau_group_rebalances", "Rebalances since this node became the groups' coordinator.",
+            stats.groups.rebalances);
+}
+
+void add_transactions(std::vector<MetricFamily>& families, const TransactionStats& stats, int64_t now_ms) {
+  using transactions::TransactionState;
+  MetricFamily& by_state =
+      family(families, "moldau_transactions", "Transactional ids that this node coordinates, by state.");
+  for (int8_t i = 0; i <= static_cast<int8_t>(TransactionState::complete_abort); ++i) {
+    const auto state = static_cast<TransactionState>(i);
+    const auto count = stats.by_state.find(state);
+    by_state.samples.push_back({.labels = {{"state", std::string(name_of(state))}},
+                                .value = count == stats.by_state.end() ? 0.0 : static_cast<double>(count->second)});
+  }
+  const int64_t age_ms = stats.oldest_start_ms == INT64_MAX ? 0 : std::max<int64_t>(now_ms - stats.oldest_start_ms, 0);
+  add_gauge(families, "moldau_transactions_oldest_open_seconds", "Age of the oldest open transaction.",
+            static_cast<double>(age_ms) / 1000);
+}
+
+void add_directories(std::vector<MetricFamily>& families, const std::vector<DirectoryStats>& directories) {
+  MetricFamily last_shutdowns{
+      "moldau_log_directory_last_stop", "Type of the previous shutdown, by log directory.", MetricKind::gauge, {}};
+  MetricFamily sizes{
+      "moldau_log_directory_size_bytes", "Total size of a log directory's file system.", MetricKind::gauge, {}};
+  MetricFamily free_space{
+      "moldau_log_directory_free_bytes", "Free space in a log directory's file system.", MetricKind::gauge, {}};
+  for (const DirectoryStats& directory : directories) {
+    last_shutdowns.samples.push_back(
+        {.labels = {{"directory", directory.path}, {"how", directory.last_shutdown}}, .value = 1});
+    if (!directory.space) continue;
+    const MetricLabels labels{{"directory", directory.path}};
+    sizes.samples.push_back({.labels = labels, .value = static_cast<double>(directory.space->total_bytes)});
+    free_space.samples.push_back({.labels = labels, .value = static_cast<double>(directory.space->free_bytes)});
+  }
+  for (MetricFamily* entry : {&last_shutdowns, &sizes, &free_space}) families.push_back(std::move(*entry));
+}
+
+}  // namespace
+
+std::vector<MetricFamily> broker_metrics(const BrokerStats& stats, SeriesGranularity series) {
+  std::vector<MetricFamily> families;
+  add_gauge(families, "moldau_memory_alarm", "Memory alarm level, from 0 (none) to 3.",
+            std::to_underlying(stats.memory_alarm));
+  add_gauge(families, "moldau_clock_ahead_seconds",
+            "Size of a forward wall clock jump, in seconds; 0 while the node trusts the clock.",
+            static_cast<double>(stats.clock_ahead_ms) / 1000);
+  add_gauge(families, "moldau_metadata_offset", "Offset of the newest metadata record that this node has applied.",
+            stats.image->offset.value());
+  if (stats.is_controller) add_cluster(families, stats);
+  add_directories(families, stats.directories);
+  add_partition_counts(families, stats);
+  add_logs(families, stats, series);
+  add_kafka_exporter_metrics(families, stats, series);
+  add_groups(families, stats);
+  add_transactions(families, stats.transactions, stats.wall_clock_ms);
+  return families;
+}
+
+}  // namespace moldau::broker

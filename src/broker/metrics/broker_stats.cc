@@ -1,0 +1,213 @@
+#include "broker/metrics/broker_stats.h"
+
+#include <span>
+
+#include "broker/partition_requests.h"
+#include "protocol/legacy_batch.h"
+#include "protocol/record_batch.h"
+#include "replicas/directories/directory_set.h"
+#include "replicas/partition.h"
+#include "storage/log/log_bytes.h"
+
+namespace moldau::broker {
+
+using runtime::task;
+
+namespace {
+
+// The number of partitions or offsets that a shard processes before yielding.
+constexpr size_t items_per_yield = 500;
+
+struct ShardStats {
+  std::vector<LogStats> logs;
+  std::vector<GroupOffset> offsets;
+  std::vector<std::pair<std::string, uint64_t>> members;
+  size_t omitted_group_series = 0;
+  groups::GroupStats groups;
+  TransactionStats transactions;
+};
+
+template <class T>
+void append(std::vector<T>& to, std::vector<T> from) {
+  to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
+}
+
+void accumulate_group_stats(groups::GroupStats& total, const groups::GroupStats& part) {
+  for (const auto& [kind, count] : part.groups) total.groups[kind] += count;
+  total.rebalances += part.rebalances;
+}
+
+LogStats collect_log_stats(const metadata::Topic& topic, const metadata::Partition& state,
+                           replicas::Partition& partition) {
+  const storage::Log& log = partition.log();
+  LogStats stats{.topic = &topic,
+                 .state = &state,
+                 .size_bytes = log.size_bytes(),
+                 .segments = log.segment_count(),
+                 .start_offset = log.log_start_offset().value(),
+                 .end_offset = log.log_end_offset().value(),
+                 .high_watermark = log.high_watermark().value(),
+                 .unstable_records = log.high_watermark() - log.last_stable_offset()};
+  if (const replication::LeaderReplica* leader = partition.leader_state()) {
+    stats.is_leader = true;
+    stats.is_under_replicated = leader->is_under_replicated();
+    stats.is_under_min_isr = partition.is_under_min_isr();
+    // The effective min ISR is capped at the replication factor.
+    const int32_t min_isr = std::min(partition.min_insync_replicas(), static_cast<int32_t>(state.replicas.size()));
+    stats.is_at_min_isr = leader->isr_size() == min_isr;
+  }
+  return stats;
+}
+
+// Iterates over the image, because the shard's partition map may change across yields.
+task<void> collect_logs(const metadata::MetadataImage& image, const replicas::ReplicaShard& shard,
+                        std::vector<LogStats>& logs) {
+  const int32_t broker = shard.replicas.config.node_id.value();
+  logs.reserve(shard.partitions.size());
+  size_t visited = 0;
+  for (const auto& [id, topic] : image.topics_by_id) {
+    for (const metadata::Partition& state : topic->partitions) {
+      if (++visited % items_per_yield == 0) co_await runtime::yield();
+      if (!state.has_replica(broker) || &shard.replicas.shard_of(id, state.index) != &shard) continue;
+      if (replicas::Partition* partition = shard.find(id, state.index))
+        logs.push_back(collect_log_stats(*topic, state, *partition));
+    }
+  }
+}
+
+template <class Hosts>
+std::vector<int32_t> partitions_of(const Hosts& hosts) {
+  std::vector<int32_t> partitions;
+  for (const auto& [partition, host] : hosts) partitions.push_back(partition);
+  return partitions;
+}
+
+task<void> collect_groups(const Broker& broker, const runtime::Shard& shard, ShardStats& stats) {
+  const auto& hosts = broker.groups.hosts_of(shard);
+  // Each offset produces five samples, which are copied several times during rendering.
+  size_t remaining_bytes = broker.replicas.environment.memory_limit_bytes() / 8 / broker.shards.size();
+  const auto fits = [&](size_t label_bytes, size_t samples) {
+    const size_t bytes = samples * (1000 + 4 * label_bytes);
+    stats.omitted_group_series += bytes > remaining_bytes ? 1 : 0;
+    return bytes <= remaining_bytes && (remaining_bytes -= bytes, true);
+  };
+  for (const int32_t partition : partitions_of(hosts)) {
+    const auto host = hosts.find(partition);
+    if (host == hosts.end()) continue;
+    const groups::CoordinatorShard& machine = host->second->machine();
+    machine.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
+                                const groups::CommittedOffset& committed) {
+      if (fits(group.size() + topic.size(), 5))
+        stats.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
+    });
+    machine.for_each_group([&](const std::string& group, size_t members) {
+      if (fits(group.size(), 2)) stats.members.emplace_back(group, members);
+    });
+    accumulate_group_stats(stats.groups, machine.stats());
+    co_await runtime::yield();
+  }
+}
+
+void collect_transactions(const Broker& broker, const runtime::Shard& shard, TransactionStats& stats) {
+  for (const auto& [index, host] : broker.transactions.hosts_of(shard))
+    host->machine().for_each([&](const std::string&, const transactions::Transaction& transaction) {
+      ++stats.by_state[transaction.state];
+      if (transaction.state == transactions::TransactionState::ongoing)
+        stats.oldest_start_ms = std::min(stats.oldest_start_ms, transaction.start_ms);
+    });
+}
+
+task<ShardStats> collect_shard_stats(const Broker& broker, const metadata::MetadataImage& image,
+                                     const replicas::ReplicaShard& shard) {
+  ShardStats stats;
+  co_await collect_logs(image, shard, stats.logs);
+  co_await collect_groups(broker, shard.shard, stats);
+  collect_transactions(broker, shard.shard, stats.transactions);
+  co_return stats;
+}
+
+// Measures a group's lag in a partition. The time lag is based on the max timestamp of the first unconsumed batch.
+task<void> measure_age(replicas::Partition& partition, GroupOffset& offset, int64_t now_ms) {
+  const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
+  storage::Log& log = *keep_alive;
+  const Offset from = std::max(Offset(offset.offset), log.log_start_offset());
+  offset.lag = GroupOffset::Lag{.records = std::max<int64_t>(log.high_watermark() - Offset(offset.offset), 0)};
+  if (from >= log.high_watermark()) co_return;
+  Bytes bytes;
+  const auto read = co_await storage::read_log_bytes(log, from, protocol::record_batch_header_bytes, bytes);
+  if (!read || bytes.size() < protocol::record_batch_header_bytes) co_return;
+  const int64_t timestamp_ms = protocol::read_header_any_magic(bytes).max_timestamp_ms;
+  if (timestamp_ms >= 0) offset.lag->seconds = static_cast<double>(std::max<int64_t>(now_ms - timestamp_ms, 0)) / 1000;
+}
+
+// This node may coordinate a group without leading its partitions. A follower's log gives a close estimate of the lag.
+struct LagCall {
+  security::Authorized access;
+  replicas::PartitionKey key;
+  GroupOffset* offset = nullptr;
+  int64_t now_ms = 0;
+
+  [[nodiscard]] bool accepts(const replicas::Partition&) const { return true; }
+  [[nodiscard]] task<void> run(replicas::Partition& partition) const { return measure_age(partition, *offset, now_ms); }
+  void reject(protocol::ErrorCode) const {}
+};
+
+task<void> measure_lag(const BrokerStats& stats, replicas::Replicas& replicas, std::span<GroupOffset> offsets) {
+  std::vector<LagCall> calls;
+  for (GroupOffset& offset : offsets) {
+    const metadata::Topic* topic = stats.image->find_topic(offset.topic);
+    if (topic == nullptr || topic->find(offset.partition) == nullptr) continue;
+    calls.push_back({.access = security::Authorized::as_node(),
+                     .key = {topic->id, offset.partition},
+                     .offset = &offset,
+                     .now_ms = stats.wall_clock_ms});
+  }
+  co_await call_partitions(replicas, std::move(calls));
+}
+
+task<std::vector<DirectoryStats>> collect_directories(replicas::Replicas& replicas) {
+  std::vector<DirectoryStats> directories;
+  for (const auto& directory : replicas.directories->directories()) {
+    DirectoryStats& stats = directories.emplace_back(
+        DirectoryStats{.path = directory->path(), .last_shutdown{directory->files->last_shutdown()}});
+    if (directory->is_offline()) continue;
+    if (const auto space = co_await replicas.environment.files().space(directory->path())) stats.space = *space;
+  }
+  co_return directories;
+}
+
+}  // namespace
+
+task<BrokerStats> collect_broker_stats(Broker& broker) {
+  BrokerStats stats{.broker = broker.config.node_id.value(),
+                    .image = broker.replicas.first_shard().image,
+                    .is_controller = broker.config.is_controller,
+                    .is_active_controller = broker.config.is_controller && !broker.controller.is_remote(),
+                    .memory_alarm = broker.replicas.environment.memory_alarm(),
+                    .missing_voters = broker.controller.missing_voters().size(),
+                    .clock_ahead_ms = broker.replicas.clock.ahead_ms(),
+                    .wall_clock_ms = broker.replicas.wall_clock_ms()};
+  std::vector<ShardStats> per_shard =
+      co_await broker.replicas.shards.on_all([&broker, &image = *stats.image](const replicas::ReplicaShard& shard) {
+        return collect_shard_stats(broker, image, shard);
+      });
+  for (ShardStats& part : per_shard) {
+    stats.logs.push_back(std::move(part.logs));
+    append(stats.offsets, std::move(part.offsets));
+    append(stats.members, std::move(part.members));
+    stats.omitted_group_series += part.omitted_group_series;
+    accumulate_group_stats(stats.groups, part.groups);
+    for (const auto& [state, count] : part.transactions.by_state) stats.transactions.by_state[state] += count;
+    stats.transactions.oldest_start_ms =
+        std::min(stats.transactions.oldest_start_ms, part.transactions.oldest_start_ms);
+  }
+  for (size_t from = 0; from < stats.offsets.size(); from += items_per_yield) {
+    const size_t count = std::min(items_per_yield, stats.offsets.size() - from);
+    co_await measure_lag(stats, broker.replicas, std::span(stats.offsets).subspan(from, count));
+    co_await runtime::yield();
+  }
+  stats.directories = co_await collect_directories(broker.replicas);
+  co_return stats;
+}
+
+}  // namespace moldau::broker

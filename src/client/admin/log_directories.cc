@@ -1,0 +1,67 @@
+#include "client/admin/log_directories.h"
+
+#include <fmt/format.h>
+
+#include "protocol/messages/alter_replica_log_dirs_request.h"
+#include "protocol/messages/alter_replica_log_dirs_response.h"
+#include "protocol/messages/describe_log_dirs_request.h"
+#include "protocol/messages/describe_log_dirs_response.h"
+
+namespace moldau::client {
+
+using protocol::DescribeLogDirsResponse;
+
+static protocol::DescribeLogDirsRequest all_directories() {
+  protocol::DescribeLogDirsRequest request;
+  request.topics.reset();
+  return request;
+}
+
+static client_result<std::vector<LogDirectoryMetadata>> directories_in(const DescribeLogDirsResponse& response) {
+  if (response.error_code != protocol::ErrorCode::none)
+    return fail(server_error(response.error_code, "cannot list the log directories"));
+  std::vector<LogDirectoryMetadata> directories;
+  for (const auto& dir_result : response.results) {
+    auto& directory = directories.emplace_back(LogDirectoryMetadata{dir_result.log_dir,
+                                                                    dir_result.error_code,
+                                                                    dir_result.total_bytes,
+                                                                    dir_result.usable_bytes,
+                                                                    dir_result.is_cordoned,
+                                                                    {}});
+    for (const auto& topic : dir_result.topics)
+      for (const auto& partition : topic.partitions)
+        directory.replicas.push_back({topic.name, partition.partition_index, partition.partition_size,
+                                      partition.offset_lag, partition.is_future_key});
+  }
+  return directories;
+}
+
+task<client_result<std::vector<LogDirectoryMetadata>>> log_directories(Cluster& cluster) {
+  MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<DescribeLogDirsResponse>(all_directories()));
+  co_return directories_in(response.message);
+}
+
+task<client_result<std::vector<LogDirectoryMetadata>>> log_directories_of(Cluster& cluster, int32_t broker_id) {
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
+  MOLDAU_CO_TRY(const auto response, co_await broker->call<DescribeLogDirsResponse>(all_directories()));
+  co_return directories_in(response.message);
+}
+
+task<client_result<>> move_replica(Cluster& cluster, std::string topic, int32_t partition, std::string directory) {
+  protocol::AlterReplicaLogDirsRequest request;
+  auto& dir_request = request.dirs.emplace_back();
+  dir_request.path = directory;
+  auto& topic_request = dir_request.topics.emplace_back();
+  topic_request.name = topic;
+  topic_request.partitions = {partition};
+  MOLDAU_CO_TRY(const auto response,
+                co_await cluster.call_any<protocol::AlterReplicaLogDirsResponse>(std::move(request)));
+  for (const auto& topic_result : response.message.results)
+    for (const auto& entry : topic_result.partitions)
+      if (entry.error_code != protocol::ErrorCode::none)
+        co_return fail(
+            server_error(entry.error_code, fmt::format("cannot move {}-{} to {}", topic, partition, directory)));
+  co_return client_result<>{};
+}
+
+}  // namespace moldau::client

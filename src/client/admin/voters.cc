@@ -1,0 +1,143 @@
+#include "client/admin/voters.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "protocol/messages/add_raft_voter_request.h"
+#include "protocol/messages/add_raft_voter_response.h"
+#include "protocol/messages/describe_cluster_request.h"
+#include "protocol/messages/describe_cluster_response.h"
+#include "protocol/messages/describe_quorum_request.h"
+#include "protocol/messages/describe_quorum_response.h"
+#include "protocol/messages/remove_raft_voter_request.h"
+#include "protocol/messages/remove_raft_voter_response.h"
+#include "protocol/topic_name.h"
+
+namespace moldau::client {
+
+using protocol::DescribeQuorumResponse;
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr int8_t controllers_endpoint = 2;  // EndpointType in DescribeCluster (KIP-919)
+constexpr int32_t change_timeout_ms = 30'000;
+constexpr int64_t observer_timeout_ms = 5'000;  // how long to wait for a newly started controller
+constexpr int64_t observer_poll_interval_ms = 100;
+
+struct Quorum {
+  int32_t leader_id = -1;
+  std::vector<DescribeQuorumResponse::ReplicaState> voters;
+  std::vector<DescribeQuorumResponse::ReplicaState> observers;
+  std::vector<DescribeQuorumResponse::Node> nodes;
+};
+
+task<client_result<Quorum>> fetch_quorum(Cluster& cluster) {
+  protocol::DescribeQuorumRequest request;
+  request.topics = {
+      {.topic_name = std::string(protocol::cluster_metadata_topic), .partitions = {{.partition_index = 0}}}};
+  MOLDAU_CO_TRY(auto decoded, co_await cluster.call_any<DescribeQuorumResponse>(std::move(request)));
+  DescribeQuorumResponse& response = decoded.message;
+  ErrorCode error = response.error_code;
+  if (error == ErrorCode::none && !response.topics.empty() && !response.topics[0].partitions.empty())
+    error = response.topics[0].partitions[0].error_code;
+  if (error != ErrorCode::none) co_return fail(server_error(error, "cannot describe the metadata quorum"));
+  auto& partition = response.topics.at(0).partitions.at(0);
+  co_return Quorum{partition.leader_id, std::move(partition.current_voters), std::move(partition.observers),
+                   std::move(response.nodes)};
+}
+
+Error voter_error(std::string message, std::string advice, Error::Kind kind = Error::Kind::invalid) {
+  return {.kind = kind, .message = std::move(message), .advice = std::move(advice)};
+}
+
+// Builds the AddRaftVoter request. Queries the quorum leader, which knows all controllers.
+task<client_result<AnyRequest>> build_add_voter_request(Cluster& cluster, int32_t node_id) {
+  using State = DescribeQuorumResponse::ReplicaState;
+  MOLDAU_CO_TRY(const Quorum quorum, co_await fetch_quorum(cluster));
+  const auto observer = std::ranges::find(quorum.observers, node_id, &State::replica_id);
+  if (std::ranges::find(quorum.voters, node_id, &State::replica_id) != quorum.voters.end())
+    co_return fail(
+        voter_error(fmt::format("node {} is already a voter", node_id),
+                    observer == quorum.observers.end()
+                        ? ""
+                        : "Its disk was replaced, so remove the old voter first: moldau cluster remove-voter " +
+                              std::to_string(node_id)));
+  if (observer == quorum.observers.end())
+    co_return fail(voter_error(fmt::format("node {} is not an observer of the metadata quorum", node_id),
+                               "Start it with process.roles=controller or broker,controller, and list the cluster's "
+                               "controllers in controller.quorum.bootstrap.servers",
+                               Error::Kind::timed_out));
+  const auto leader = std::ranges::find(quorum.nodes, quorum.leader_id, &DescribeQuorumResponse::Node::node_id);
+  if (leader == quorum.nodes.end() || leader->listeners.empty())
+    co_return fail(voter_error("the cluster does not report its controller endpoints",
+                               "Use kafka-metadata-quorum add-controller"));
+
+  const auto& listener = leader->listeners.front();
+  runtime::Scope reader;
+  const auto connection = co_await BrokerConnection::open(cluster.environment(), reader,
+                                                          {listener.host, static_cast<uint16_t>(listener.port)});
+  if (!connection) {
+    co_await reader.join();
+    co_return fail(connection.error());
+  }
+  protocol::DescribeClusterRequest request;
+  request.endpoint_type = controllers_endpoint;
+  auto controllers = co_await (*connection)->call<protocol::DescribeClusterResponse>(std::move(request));
+  (*connection)->close();
+  co_await reader.join();
+  if (!controllers) co_return fail(std::move(controllers).error());
+  const auto& known = controllers->message.brokers;
+  const auto added = std::ranges::find_if(known, [&](const auto& node) { return node.broker_id == node_id; });
+  if (added == known.end())
+    co_return fail(voter_error(fmt::format("node {} is not a controller", node_id),
+                               "Only a node with controller in process.roles can become a voter",
+                               Error::Kind::timed_out));
+
+  protocol::AddRaftVoterRequest add_request;
+  add_request.cluster_id.reset();
+  add_request.timeout_ms = change_timeout_ms;
+  add_request.voter_id = node_id;
+  add_request.voter_directory_id = observer->replica_directory_id;
+  add_request.listeners.push_back({listener.name, added->host, static_cast<uint16_t>(added->port), {}});
+  co_return AnyRequest(std::move(add_request));
+}
+
+template <class Response>
+task<client_result<>> send_voter_change(Cluster& cluster, AnyRequest request, std::string what) {
+  MOLDAU_CO_TRY(const auto decoded, co_await cluster.call_any<Response>(std::move(request), change_timeout_ms));
+  if (decoded.message.error_code == ErrorCode::none) co_return client_result<>{};
+  Error error = server_error(decoded.message.error_code, what, decoded.message.error_message.value_or(""));
+  error.advice.clear();  // the broker's message already includes advice
+  co_return fail(std::move(error));
+}
+
+}  // namespace
+
+task<client_result<>> add_voter(Cluster& cluster, int32_t node_id) {
+  const int64_t deadline_ms = runtime::Shard::current().now_ms() + observer_timeout_ms;
+  auto request = co_await build_add_voter_request(cluster, node_id);
+  while (!request && request.error().kind == Error::Kind::timed_out &&
+         runtime::Shard::current().now_ms() < deadline_ms) {
+    co_await runtime::sleep_ms(observer_poll_interval_ms);
+    request = co_await build_add_voter_request(cluster, node_id);
+  }
+  if (!request) co_return fail(std::move(request).error());
+  co_return co_await send_voter_change<protocol::AddRaftVoterResponse>(
+      cluster, *std::move(request), fmt::format("cannot add node {} as a voter", node_id));
+}
+
+task<client_result<>> remove_voter(Cluster& cluster, int32_t node_id) {
+  MOLDAU_CO_TRY(const Quorum quorum, co_await fetch_quorum(cluster));
+  const auto voter = std::ranges::find(quorum.voters, node_id, &DescribeQuorumResponse::ReplicaState::replica_id);
+  if (voter == quorum.voters.end()) co_return fail(voter_error(fmt::format("node {} is not a voter", node_id), ""));
+  protocol::RemoveRaftVoterRequest request;
+  request.cluster_id.reset();
+  request.voter_id = node_id;
+  request.voter_directory_id = voter->replica_directory_id;
+  co_return co_await send_voter_change<protocol::RemoveRaftVoterResponse>(
+      cluster, std::move(request), fmt::format("cannot remove voter {}", node_id));
+}
+
+}  // namespace moldau::client

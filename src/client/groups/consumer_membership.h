@@ -1,0 +1,85 @@
+// ConsumerMembership: one member of a KIP-848 consumer group, in which the coordinator assigns partitions.
+//
+// Like GroupMembership, it is driven by the caller and has no background task, so a member that stops calling
+// keep_alive() is removed after its session timeout. Partitions are assigned and revoked incrementally while the others
+// are still being consumed. Fetching and offsets are up to the caller: see Fetcher and committed_offsets(). Use it from
+// one shard only.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cluster.h"
+#include "client/groups/groups.h"
+#include "client/offsets.h"
+#include "protocol/messages/consumer_group_heartbeat_request.h"
+#include "protocol/messages/consumer_group_heartbeat_response.h"
+
+namespace moldau::client {
+
+struct ConsumerMembershipOptions {
+  std::string group_id;
+  std::optional<std::string> instance_id;  // for static membership (KIP-345)
+  std::vector<std::string> topics;
+  std::optional<std::string> assignor;  // defaults to the group's assignor
+  int32_t rebalance_timeout_ms = 300'000;
+};
+
+class ConsumerMembership {
+ public:
+  enum class Change : uint8_t {
+    none,
+    // The assignment has changed. Stop consuming the partitions that are no longer in assignment(), commit their
+    // offsets, and call accept().
+    assigned,
+    // This member was fenced, and its partitions may already have been reassigned. The next keep_alive() rejoins.
+    lost,
+  };
+
+  ConsumerMembership(Cluster& cluster, ConsumerMembershipOptions options);
+
+  // Sends a heartbeat if one is due; the first one joins the group. Retries until the cluster's retry timeout. Fails
+  // with UNRELEASED_INSTANCE_ID if another process is using this member's instance id.
+  task<client_result<Change>> keep_alive();
+  // Acknowledges the assignment, which the next keep_alive() reports. The coordinator reassigns revoked partitions only
+  // after that, so that no partition has two owners.
+  void accept();
+  // A static member keeps its assignment until its session expires.
+  task<client_result<>> leave();
+
+  [[nodiscard]] const std::string& member_id() const { return member_id_; }
+  [[nodiscard]] int32_t epoch() const { return epoch_; }
+  // The identity to pass to commit_offsets(). On STALE_MEMBER_EPOCH, retry after the next keep_alive().
+  [[nodiscard]] CommittingMember self() const { return {epoch_, member_id_, options_.instance_id}; }
+  [[nodiscard]] std::vector<TopicPartition> assignment() const;  // sorted
+  // The send time of the last successful heartbeat, on the shard's clock.
+  [[nodiscard]] int64_t last_heartbeat_us() const { return last_heartbeat_us_; }
+
+ private:
+  using Response = protocol::ConsumerGroupHeartbeatResponse;
+  using Partitions = std::set<std::pair<Uuid, int32_t>>;
+
+  [[nodiscard]] protocol::ConsumerGroupHeartbeatRequest next_heartbeat() const;
+  task<client_result<Response>> send_once();
+  task<client_result<Change>> handle_response(const Response& response);
+  task<client_result<>> resolve_topic_names();
+  Change reset_membership();
+
+  Cluster& cluster_;
+  ConsumerMembershipOptions options_;
+  std::string member_id_;
+  int32_t epoch_ = 0;  // 0 if not a member
+  Partitions assigned_;
+  Partitions owned_;
+  std::map<Uuid, std::string> topic_names_;  // by topic id
+  bool needs_full_heartbeat_ = true;         // the coordinator may have missed the last heartbeat
+  bool owned_changed_ = false;               // the next heartbeat must report the owned partitions
+  int64_t heartbeat_interval_ms_ = 0;
+  int64_t last_heartbeat_us_ = 0;
+};
+
+}  // namespace moldau::client

@@ -1,0 +1,184 @@
+#include "client/groups/group_consumer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace moldau::client {
+
+using protocol::ErrorCode;
+
+namespace {
+
+bool is_out_of_group(const Error& error) {
+  return error.code == ErrorCode::illegal_generation || error.code == ErrorCode::unknown_member_id ||
+         error.code == ErrorCode::rebalance_in_progress;
+}
+
+}  // namespace
+
+GroupConsumer::GroupConsumer(Cluster& cluster, GroupConsumerOptions options)
+    : cluster_(cluster),
+      options_(std::move(options)),
+      membership_(cluster, {.group_id = options_.group_id,
+                            .instance_id = std::nullopt,
+                            .topics = {options_.topic},
+                            .heartbeat_interval_ms = options_.heartbeat_interval_ms}),
+      fetcher_(cluster, {.isolation = options_.isolation}) {}
+
+task<client_result<std::vector<FetchedPartition>>> GroupConsumer::poll(int32_t max_wait_ms) {
+  if (positions().empty()) {
+    co_await runtime::sleep_ms(max_wait_ms);
+    co_return std::vector<FetchedPartition>{};
+  }
+  MOLDAU_CO_TRY(std::vector<FetchedPartition> fetched, co_await fetcher_.poll(max_wait_ms));
+  MOLDAU_CO_CHECK(co_await reset_out_of_range(fetched));
+  co_return fetched;
+}
+
+void GroupConsumer::mark_processed(const TopicPartition& partition, int64_t next_offset) {
+  const auto committed = committed_.find(partition);
+  if (committed == committed_.end() || committed->second < next_offset) uncommitted_[partition] = {next_offset, true};
+}
+
+task<client_result<>> GroupConsumer::ensure_active() {
+  if (must_join_) co_return co_await join();
+  if (!has_positions_) co_return co_await init_positions();
+  MOLDAU_CO_TRY(const bool is_member, co_await membership_.keep_alive());
+  if (!is_member) co_return co_await join();
+  const int64_t now_us = runtime::Shard::current().now_us();
+  if (now_us - last_commit_us_ >= options_.commit_interval_ms * 1000) {
+    const auto committed = co_await commit(cluster_);
+    if (!committed) co_return is_out_of_group(committed.error()) ? co_await join() : committed;
+  }
+  if (membership_.is_leader() && now_us - last_partition_check_us_ >= options_.new_partitions_interval_ms * 1000) {
+    MOLDAU_CO_TRY(const bool has_new, co_await has_new_partitions());
+    if (has_new) co_return co_await join();
+  }
+  co_return client_result<>{};
+}
+
+task<client_result<bool>> GroupConsumer::has_new_partitions() {
+  last_partition_check_us_ = runtime::Shard::current().now_us();
+  cluster_.invalidate_topic(options_.topic);
+  MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(options_.topic, false, false));
+  co_return topic->partitions.size() > partition_count_;
+}
+
+task<client_result<>> GroupConsumer::join() {
+  must_join_ = true;
+  has_positions_ = false;
+  // The coordinator still accepts commits from the old generation while it waits for members to rejoin.
+  if (const auto committed = co_await commit(cluster_); !committed && !is_out_of_group(committed.error()))
+    co_return committed;
+  // Read the partition count before the new group leader does, so that a partition added in between is detected later.
+  cluster_.invalidate_topic(options_.topic);
+  MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(options_.topic));
+  partition_count_ = topic->partitions.size();
+  if (initial_partition_count_ == 0) initial_partition_count_ = partition_count_;
+  MOLDAU_CO_CHECK(co_await membership_.join());
+  must_join_ = false;
+  last_partition_check_us_ = runtime::Shard::current().now_us();
+  co_return co_await init_positions();
+}
+
+task<client_result<>> GroupConsumer::init_positions() {
+  while (!positions().empty()) fetcher_.unassign(TopicPartition(positions().begin()->first));
+  cluster_.invalidate_topic(options_.topic);  // the leader may know of more partitions
+  MOLDAU_CO_TRY(const auto committed, co_await committed_offsets(cluster_, options_.group_id, options_.isolation));
+  std::map<TopicPartition, int64_t> offsets;
+  for (const CommittedOffset& entry : committed) offsets[entry.partition] = entry.offset;
+  std::map<TopicPartition, Uncommitted> kept;
+  std::vector<TopicPartition> new_to_group;
+  for (const TopicPartition& partition : assignment()) {
+    // Keep this member's own progress even if the coordinator rejected its commit.
+    if (auto own = uncommitted_.extract(partition)) {
+      int64_t& offset = offsets[partition];
+      offset = std::max(offset, own.mapped().next_offset);
+      kept.insert(std::move(own));
+    }
+    const auto known = offsets.find(partition);
+    if (known == offsets.end())
+      new_to_group.push_back(partition);
+    else
+      fetcher_.assign(partition, known->second);
+  }
+  for (const auto& [partition, lost] : uncommitted_) {
+    const auto known = offsets.find(partition);
+    if (lost.has_records && (known == offsets.end() || known->second < lost.next_offset))
+      options_.on_warning(fmt::format(
+          "{} was reassigned to another member before offset {} was committed; some records will be consumed again",
+          name_of(partition), lost.next_offset));
+  }
+  uncommitted_ = std::move(kept);
+  committed_ = std::move(offsets);
+  if (!new_to_group.empty()) {
+    MOLDAU_CO_CHECK(co_await reset_offsets(std::move(new_to_group)));
+    // Commit the starting position. Otherwise the next owner would reset to a later offset and skip the records in
+    // between.
+    if (const auto commit_result = co_await commit(cluster_); !commit_result && !is_out_of_group(commit_result.error()))
+      co_return commit_result;
+  }
+  has_positions_ = true;
+  ++assignment_count_;
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupConsumer::reset_offsets(std::vector<TopicPartition> partitions) {
+  std::vector<OffsetQuery> queries;
+  for (TopicPartition& partition : partitions) {
+    // In a partition added after this consumer started, every record is new.
+    const bool is_new_partition = std::cmp_greater_equal(partition.partition, initial_partition_count_);
+    const bool use_earliest = options_.reset_to_earliest || is_new_partition;
+    queries.push_back({std::move(partition), use_earliest ? earliest_offset : latest_offset});
+  }
+  MOLDAU_CO_TRY(const auto found, co_await find_offsets(cluster_, std::move(queries), options_.isolation));
+  for (const FoundOffset& entry : found) {
+    if (entry.error) co_return fail(Error(*entry.error));
+    fetcher_.assign(entry.partition, entry.offset);
+    uncommitted_[entry.partition] = {entry.offset, false};
+    committed_.erase(entry.partition);
+  }
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupConsumer::reset_out_of_range(std::vector<FetchedPartition>& fetched) {
+  std::vector<TopicPartition> lost;
+  std::erase_if(fetched, [&lost](const FetchedPartition& entry) {
+    const bool is_lost = entry.error && entry.error->code == ErrorCode::offset_out_of_range;
+    if (is_lost) lost.push_back(entry.partition);
+    return is_lost;
+  });
+  if (lost.empty()) co_return client_result<>{};
+  std::map<TopicPartition, int64_t> before = positions();
+  if (auto reset_result = co_await reset_offsets(lost); !reset_result) {
+    // The next poll detects them again. Records fetched from other partitions must not be lost.
+    if (fetched.empty()) co_return reset_result;
+    co_return client_result<>{};
+  }
+  for (const TopicPartition& partition : lost)
+    options_.on_warning(fmt::format("{}: offset {} is out of range; resetting to offset {}", name_of(partition),
+                                    before[partition], positions().at(partition)));
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupConsumer::commit(Cluster& cluster) {
+  last_commit_us_ = runtime::Shard::current().now_us();
+  if (uncommitted_.empty()) co_return client_result<>{};
+  std::vector<CommittedOffset> offsets;
+  for (const auto& [partition, entry] : uncommitted_) offsets.push_back({partition, entry.next_offset});
+  MOLDAU_CO_CHECK(co_await commit_offsets(cluster, options_.group_id, std::move(offsets), membership_.self()));
+  for (const auto& [partition, entry] : uncommitted_) committed_[partition] = entry.next_offset;
+  uncommitted_.clear();
+  co_return client_result<>{};
+}
+
+task<void> GroupConsumer::keep_alive() { (void)co_await membership_.keep_alive(); }
+
+task<client_result<>> GroupConsumer::leave(Cluster& cluster) {
+  auto committed = co_await commit(cluster);
+  (void)co_await membership_.leave_via(cluster);  // on failure, the session simply expires
+  co_return committed;
+}
+
+}  // namespace moldau::client

@@ -1,0 +1,88 @@
+// GroupConsumer: consumes one topic as a member of a classic consumer group, starting from the group's committed
+// offsets.
+//
+// The caller alternates between ensure_active() and poll(), and reports its progress with mark_processed(). Only
+// processed offsets are committed, periodically and before a rebalance. There is no background task, so a caller must
+// call keep_alive() during slow processing. It can simply continue after a connection error. Use it from one shard
+// only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/fetcher.h"
+#include "client/groups/group_membership.h"
+
+namespace moldau::client {
+
+struct GroupConsumerOptions {
+  std::string group_id;
+  std::string topic;
+  Isolation isolation = Isolation::read_uncommitted;
+  // Like auto.offset.reset: whether a partition without a valid committed offset starts at the earliest or latest
+  // offset.
+  bool reset_to_earliest = false;
+  int64_t heartbeat_interval_ms = 3000;
+  int64_t commit_interval_ms = 5000;
+  int64_t new_partitions_interval_ms = 10'000;  // how often the group leader checks for new partitions
+  // Receives warnings about non-fatal problems, such as records that will be consumed again.
+  std::function<void(const std::string&)> on_warning = [](const std::string&) {};
+};
+
+class GroupConsumer {
+ public:
+  GroupConsumer(Cluster& cluster, GroupConsumerOptions options);
+
+  // Heartbeats, commits and rejoins the group as needed. The assignment may change, so call it only after processing
+  // the records from poll().
+  task<client_result<>> ensure_active();
+  // Fetches the assigned partitions, like Fetcher::poll(). If there are none, sleeps for `max_wait_ms`.
+  task<client_result<std::vector<FetchedPartition>>> poll(int32_t max_wait_ms);
+  // Marks the records before `next_offset` as processed, so that the offset can be committed.
+  void mark_processed(const TopicPartition& partition, int64_t next_offset);
+  // Stops fetching a partition until the next rebalance.
+  void pause(const TopicPartition& partition) { fetcher_.unassign(partition); }
+  // Extends the membership by another session timeout, unless the group rebalances first.
+  task<void> keep_alive();
+  // Commits the processed offsets and leaves the group. Returns the result of the commit. Pass a different `cluster` if
+  // this consumer's has been canceled.
+  task<client_result<>> leave(Cluster& cluster);
+
+  [[nodiscard]] Cluster& cluster() { return cluster_; }
+  // The number of assignments that this member has received.
+  [[nodiscard]] int assignment_count() const { return assignment_count_; }
+  [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return membership_.assignment(); }
+  // The next fetch offset of each unpaused partition.
+  [[nodiscard]] const std::map<TopicPartition, int64_t>& positions() const { return fetcher_.positions(); }
+
+ private:
+  struct Uncommitted {
+    int64_t next_offset = 0;
+    bool has_records = false;  // if false, this is only the member's starting position
+  };
+
+  task<client_result<>> join();
+  task<client_result<>> init_positions();
+  task<client_result<>> reset_offsets(std::vector<TopicPartition> partitions);
+  task<client_result<>> reset_out_of_range(std::vector<FetchedPartition>& fetched);
+  task<client_result<>> commit(Cluster& cluster);
+  task<client_result<bool>> has_new_partitions();
+
+  Cluster& cluster_;
+  GroupConsumerOptions options_;
+  GroupMembership membership_;
+  Fetcher fetcher_;
+  std::map<TopicPartition, Uncommitted> uncommitted_;
+  std::map<TopicPartition, int64_t> committed_;  // covers this member's partitions
+  size_t initial_partition_count_ = 0;           // 0 if not known yet
+  size_t partition_count_ = 0;
+  int assignment_count_ = 0;
+  bool must_join_ = true;
+  bool has_positions_ = false;
+  int64_t last_commit_us_ = 0;
+  int64_t last_partition_check_us_ = 0;
+};
+
+}  // namespace moldau::client

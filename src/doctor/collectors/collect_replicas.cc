@@ -1,0 +1,77 @@
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "client/admin/log_directories.h"
+#include "doctor/collectors/collectors.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+bool is_lagging(const client::PartitionMetadata& partition, int32_t broker) {
+  const auto contains_broker = [broker](const std::vector<int32_t>& ids) {
+    return std::ranges::find(ids, broker) != ids.end();
+  };
+  return partition.leader_id >= 0 && contains_broker(partition.replicas) && !contains_broker(partition.isr) &&
+         !contains_broker(partition.offline);
+}
+
+task<void> measure_lagging_replicas(Examination& examination) {
+  ClusterSnapshot& snapshot = examination.snapshot;
+  const auto leader_of = [&snapshot](const TopicPartition& entry) {
+    return snapshot.topics.at(entry.topic).metadata.partitions[static_cast<size_t>(entry.partition)].leader_id;
+  };
+  std::set<int32_t> brokers;
+  for (const LaggingReplica& entry : snapshot.lagging_replicas)
+    brokers.insert({entry.broker, leader_of(entry.partition)});
+  std::map<int32_t, std::map<TopicPartition, int64_t>> sizes;
+  for (const int32_t broker : brokers) {
+    if (!snapshot.is_running(broker)) continue;
+    const auto directories = co_await client::log_directories_of(examination.cluster, broker);
+    if (!directories) {
+      examination.record_failure(broker, directories.error());
+      continue;
+    }
+    auto& broker_sizes = sizes[broker];
+    for (const auto& directory : *directories)
+      for (const auto& replica : directory.replicas)
+        if (!replica.is_future) broker_sizes[{replica.topic, replica.partition}] = replica.size_bytes;
+  }
+  for (LaggingReplica& entry : snapshot.lagging_replicas) {
+    const int32_t leader = leader_of(entry.partition);
+    entry.bytes_behind_before = std::exchange(entry.bytes_behind, -1);
+    if (sizes.contains(leader) && sizes.contains(entry.broker))
+      entry.bytes_behind = std::max<int64_t>(sizes[leader][entry.partition] - sizes[entry.broker][entry.partition], 0);
+  }
+}
+
+}  // namespace
+
+task<void> collect_lagging_replicas(Examination& examination) {
+  ClusterSnapshot& snapshot = examination.snapshot;
+  for (const auto& [name, topic] : snapshot.topics)
+    for (int32_t index = 0; const client::PartitionMetadata& partition : topic.metadata.partitions) {
+      for (const int32_t broker : partition.replicas)
+        if (is_lagging(partition, broker) && snapshot.is_running(broker))
+          snapshot.lagging_replicas.push_back({.partition = {name, index}, .broker = broker});
+      ++index;
+    }
+  return measure_lagging_replicas(examination);
+}
+
+task<void> recheck_lagging_replicas(Examination& examination) {
+  if (examination.snapshot.lagging_replicas.empty()) co_return;
+  const auto topics = co_await examination.cluster.all_topics();
+  std::erase_if(examination.snapshot.lagging_replicas, [&topics](const LaggingReplica& entry) {
+    if (!topics) return true;
+    const auto topic = std::ranges::lower_bound(*topics, entry.partition.topic, {}, &client::TopicMetadata::name);
+    const auto index = static_cast<size_t>(entry.partition.partition);
+    return topic == topics->end() || topic->name != entry.partition.topic || index >= topic->partitions.size() ||
+           !is_lagging(topic->partitions[index], entry.broker);
+  });
+  co_await measure_lagging_replicas(examination);
+}
+
+}  // namespace moldau::doctor

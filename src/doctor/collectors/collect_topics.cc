@@ -1,0 +1,151 @@
+#include <algorithm>
+#include <utility>
+
+#include "client/admin/log_directories.h"
+#include "doctor/collectors/collectors.h"
+#include "doctor/schedule_settings.h"
+#include "protocol/messages/list_offsets_request.h"
+#include "protocol/messages/list_offsets_response.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+using protocol::ErrorCode;
+using protocol::ListOffsetsRequest;
+using protocol::ListOffsetsResponse;
+
+constexpr size_t partitions_per_request = 2'000;
+constexpr size_t topics_per_request = 1'000;
+
+int64_t timestamp_of(const Examination& examination, OffsetKind kind) {
+  switch (kind) {
+    case OffsetKind::start:
+      return client::earliest_offset;
+    case OffsetKind::end:
+      return client::latest_offset;
+    case OffsetKind::first_in_window:
+      return examination.cluster.environment().wall_clock_ms() - examination.options.window_ms;
+  }
+  MOLDAU_UNREACHABLE("unknown offset kind");
+}
+
+void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset) {
+  switch (kind) {
+    case OffsetKind::start:
+      partition.start = offset;
+      return;
+    case OffsetKind::end:
+      partition.end = offset;
+      return;
+    case OffsetKind::first_in_window:
+      partition.recent_start = offset >= 0 ? offset : partition.end;
+  }
+}
+
+// A sole replica remains leader even if its log cannot be opened, so the metadata does not show it as offline.
+void mark_leader_offline(client::PartitionMetadata& partition) {
+  if (std::ranges::find(partition.offline, partition.leader_id) == partition.offline.end())
+    partition.offline.push_back(partition.leader_id);
+}
+
+// Uses several requests to avoid delaying the broker's other clients.
+task<void> fetch_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
+                         OffsetKind kind) {
+  const auto broker = co_await examination.cluster.broker(leader);
+  if (!broker) co_return examination.record_failure(leader, broker.error());
+  for (ListOffsetsRequest& request : requests) {
+    const auto response = co_await (*broker)->call<ListOffsetsResponse>(std::move(request));
+    if (!response) co_return examination.record_failure(leader, response.error());
+    for (const auto& topic_response : response->message.topics) {
+      TopicSnapshot& topic = examination.snapshot.topics[topic_response.name];
+      for (const auto& partition : topic_response.partitions) {
+        const auto index = static_cast<size_t>(partition.partition_index);
+        if (partition.error_code == ErrorCode::none && index < topic.partitions.size())
+          record_offset(topic.partitions[index], kind, partition.offset);
+        else if (partition.error_code == ErrorCode::kafka_storage_error && index < topic.metadata.partitions.size())
+          mark_leader_offline(topic.metadata.partitions[index]);
+        else if (partition.error_code == ErrorCode::topic_authorization_failed)
+          examination.record_skipped("not authorized to list its offsets (DESCRIBE)", "topic " + topic_response.name);
+      }
+    }
+  }
+}
+
+task<void> fetch_sizes(Examination& examination, int32_t broker) {
+  const auto directories = co_await client::log_directories_of(examination.cluster, broker);
+  if (!directories) co_return examination.record_failure(broker, directories.error());
+  for (const auto& directory : *directories)
+    for (const auto& replica : directory.replicas) {
+      const auto topic = examination.snapshot.topics.find(replica.topic);
+      const auto index = static_cast<size_t>(replica.partition);
+      if (topic == examination.snapshot.topics.end() || index >= topic->second.partitions.size()) continue;
+      if (topic->second.metadata.partitions[index].leader_id == broker && !replica.is_future)
+        topic->second.partitions[index].bytes = replica.size_bytes;
+    }
+}
+
+}  // namespace
+
+task<void> collect_offsets(Examination& examination, OffsetKind kind) {
+  const int64_t timestamp = timestamp_of(examination, kind);
+  std::map<int32_t, std::vector<ListOffsetsRequest>> requests;
+  std::map<int32_t, size_t> partition_counts;  // by leader
+  for (auto& [name, topic] : examination.snapshot.topics) {
+    for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
+      const int32_t leader = topic.metadata.partitions[index].leader_id;
+      if (leader < 0 || examination.snapshot.unresponsive_brokers.contains(leader)) continue;
+      PartitionSnapshot& partition = topic.partitions[index];
+      if (kind == OffsetKind::first_in_window && partition.start == partition.end) {
+        partition.recent_start = partition.end;
+        continue;
+      }
+      if (partition_counts[leader]++ % partitions_per_request == 0)
+        requests[leader].push_back({.replica_id = -1, .timeout_ms = 5'000});
+      ListOffsetsRequest& request = requests[leader].back();
+      if (request.topics.empty() || request.topics.back().name != name) request.topics.emplace_back().name = name;
+      auto& query = request.topics.back().partitions.emplace_back();
+      query.partition_index = static_cast<int32_t>(index);
+      query.timestamp = timestamp;
+    }
+  }
+  runtime::Scope scope;
+  for (auto& [leader, leader_requests] : requests)
+    scope.spawn(fetch_offsets(examination, leader, std::move(leader_requests), kind));
+  co_await scope.join();
+}
+
+task<void> collect_configs(Examination& examination) {
+  std::vector<std::string> config_names{"min.insync.replicas",
+                                        "unclean.leader.election.enable",
+                                        "cleanup.policy",
+                                        "retention.ms",
+                                        "retention.bytes",
+                                        "segment.bytes",
+                                        std::string(client::dead_letter_enable_config)};
+  for (const std::string& name : schedule_config_names()) config_names.push_back(name);
+  for (const char* name : retired_delivery_configs) config_names.emplace_back(name);
+  std::vector<std::string> unauthorized;
+  auto next = examination.snapshot.topics.begin();
+  while (next != examination.snapshot.topics.end()) {
+    std::vector<std::string> names;
+    for (; next != examination.snapshot.topics.end() && names.size() < topics_per_request; ++next)
+      names.push_back(next->first);
+    auto configs =
+        co_await client::describe_topic_configs(examination.cluster, std::move(names), config_names, &unauthorized);
+    if (!configs) co_return examination.record_skipped(configs.error().message, "topic configs");
+    for (auto& [name, settings] : *configs) examination.snapshot.topics[name].settings = std::move(settings);
+  }
+  for (const std::string& name : unauthorized)
+    examination.record_skipped("not authorized to describe its configs (DESCRIBE_CONFIGS)", "topic " + name);
+}
+
+task<void> collect_sizes(Examination& examination) {
+  runtime::Scope scope;
+  for (const auto& broker : examination.snapshot.brokers)
+    if (!broker.is_fenced && !examination.snapshot.unresponsive_brokers.contains(broker.id))
+      scope.spawn(fetch_sizes(examination, broker.id));
+  co_await scope.join();
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,48 @@
+#include <utility>
+
+#include "doctor/collectors/collectors.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr int64_t max_compression_ratio = 16;  // at higher ratios, fewer records are read than planned
+constexpr int32_t partition_max_bytes = 256 << 10;
+
+}  // namespace
+
+int64_t size_of(const client::FetchedRecord& record) {
+  return static_cast<int64_t>(record.key_bytes() + record.value_bytes());
+}
+
+task<int64_t> read_records(Examination& examination, std::map<TopicPartition, int64_t> starts, int64_t max_bytes,
+                           RecordVisitor visit) {
+  client::Fetcher fetcher(examination.cluster, client::for_preview({.partition_max_bytes = partition_max_bytes}));
+  for (const auto& [partition, start] : starts)
+    if (!examination.is_leader_unresponsive(partition)) fetcher.assign(partition, start);
+  const int64_t deadline_us = runtime::Shard::current().now_us() + examination.options.sample_max_ms * 1000;
+  int64_t bytes = 0;
+  int64_t retained_bytes = 0;
+  while (!fetcher.positions().empty() && bytes < max_bytes * max_compression_ratio &&
+         runtime::Shard::current().now_us() < deadline_us) {
+    auto fetched = co_await fetcher.poll(100);
+    if (!fetched) break;
+    for (client::FetchedPartition& entry : *fetched) {
+      for (client::FetchedRecord& record : entry.records) {
+        bytes += size_of(record);
+        retained_bytes += static_cast<int64_t>(visit(entry.partition, record));
+        if (retained_bytes >= max_bytes) co_return bytes;
+      }
+      if (entry.error && entry.error->code == protocol::ErrorCode::topic_authorization_failed)
+        examination.record_skipped(unreadable_topic, "topic " + entry.partition.topic);
+      if (entry.error && entry.error->kind == client::Error::Kind::malformed)
+        examination.record_skipped("some records were not read because a batch is corrupt or too large",
+                                   "topic " + entry.partition.topic);
+      const PartitionSnapshot* snapshot = examination.snapshot.find(entry.partition);
+      if (entry.error || snapshot == nullptr || entry.next_offset >= snapshot->end) fetcher.unassign(entry.partition);
+    }
+  }
+  co_return bytes;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,33 @@
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <utility>
+
+#include "doctor/detectors/detectors.h"
+
+namespace moldau::doctor {
+
+std::string_view name_of(Severity severity) {
+  constexpr std::array<std::string_view, 3> names{"critical", "warning", "notice"};
+  return names[static_cast<size_t>(severity)];
+}
+
+Findings diagnose(const ClusterSnapshot& snapshot) {
+  Findings all;
+  for (const auto detector :
+       {find_unavailable_brokers, find_missing_voters, find_memory_alarms, find_stuck_replicas, find_poison_records,
+        find_dead_letters, find_stalled_schedules, find_ignored_delivery_times, find_lag, find_rebalance_storms,
+        find_lost_acknowledgments, find_hot_partitions, find_mixed_partitioners, find_oversized_records})
+    std::ranges::move(detector(snapshot), std::back_inserter(all));
+  Findings sorted;
+  for (const Severity severity : {Severity::critical, Severity::warning, Severity::notice})
+    for (Finding& finding : all)
+      if (finding.severity == severity) sorted.push_back(std::move(finding));
+  return sorted;
+}
+
+bool is_healthy(const Findings& findings) {
+  return std::ranges::all_of(findings, [](const Finding& finding) { return finding.severity == Severity::notice; });
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,178 @@
+// Detects consumer lag, including lag so large that retention deletes unconsumed records.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "doctor/detectors/consumer_stall.h"
+#include "doctor/detectors/detectors.h"
+#include "doctor/detectors/formatting.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr int64_t lag_threshold_ms = 300'000;  // less is normal: some consumers commit once a minute
+constexpr int64_t abandoned_ms = 86'400'000;   // an empty group with this much lag counts as abandoned
+
+// When retention will delete a group's first unconsumed record, and the config that controls it.
+struct Deletion {
+  int64_t in_ms = INT64_MAX;
+  std::string_view setting;
+  int64_t value = 0;
+};
+
+// A group's lag in one topic.
+struct TopicLag {
+  int64_t records = 0;
+  int64_t deleted = 0;     // records deleted before being consumed
+  int64_t oldest_ms = -1;  // the timestamp of the oldest unread record
+  int32_t partition = -1;  // the partition of that record
+  size_t partitions = 0;   // number of lagging partitions
+  size_t stalled = 0;      // lagging partitions stuck on a poison record, which is reported separately
+  double read_per_s = 0;   // summed over lagging partitions
+  double written_per_s = 0;
+  Deletion deletion;                // the earliest upcoming deletion
+  bool has_recent_commits = false;  // within the window
+};
+
+double committed_per_s(const ReadPosition& position) {
+  if (position.commits.size() < 2) return 0;
+  const Commit& first = position.commits.front();
+  const Commit& last = position.commits.back();
+  return last.time_ms <= first.time_ms ? 0
+                                       : static_cast<double>(last.offset - first.offset) * 1000 /
+                                             static_cast<double>(last.time_ms - first.time_ms);
+}
+
+// Whether the group is stable but no longer has the partition assigned to any member.
+bool is_no_longer_assigned(const GroupSnapshot& group, const client::TopicPartition& partition) {
+  return group.description.state == "Stable" && !is_assigned(group, partition);
+}
+
+Deletion deletion_of(const ClusterSnapshot& snapshot, const TopicSnapshot& topic, const PartitionSnapshot& partition,
+                     const UnreadRecord& record) {
+  const auto policy = topic.settings.find("cleanup.policy");
+  if (policy == topic.settings.end() || !policy->second.value.value_or("").contains("delete")) return {};
+  Deletion first;
+  const int64_t retention_ms = client::config_as_number(topic.settings, "retention.ms").value_or(-1);
+  const int64_t age_ms = std::max<int64_t>(0, snapshot.now_ms - record.timestamp_ms);
+  if (retention_ms >= 0) first = {std::max<int64_t>(0, retention_ms - age_ms), "retention.ms", retention_ms};
+  // Size-based retention keeps a segment if deleting it would take the log below retention.bytes.
+  const int64_t retention_bytes = client::config_as_number(topic.settings, "retention.bytes").value_or(-1);
+  const int64_t segment_bytes = client::config_as_number(topic.settings, "segment.bytes").value_or(0);
+  const int64_t record_bytes = partition.bytes_per_record(0);
+  const int64_t recent_bytes = partition.recent_records() * record_bytes;
+  if (retention_bytes < 0 || recent_bytes == 0) return first;
+  const int64_t lag_bytes = (partition.end - record.offset) * record_bytes;
+  const double headroom_bytes = static_cast<double>(retention_bytes) + static_cast<double>(segment_bytes - lag_bytes);
+  const double windows = std::clamp(headroom_bytes / static_cast<double>(recent_bytes), 0.0, 1e6);
+  const auto in_ms = static_cast<int64_t>(windows * static_cast<double>(snapshot.window_ms));
+  return in_ms < first.in_ms ? Deletion{in_ms, "retention.bytes", retention_bytes} : first;
+}
+
+std::map<std::string, TopicLag> lags_of(const ClusterSnapshot& snapshot, const GroupSnapshot& group) {
+  std::map<std::string, TopicLag> lags;
+  for (const auto& [partition, position] : group.positions) {
+    const PartitionSnapshot* offsets = snapshot.find(partition);
+    if (offsets == nullptr || offsets->end < 0 || offsets->start < 0 || is_no_longer_assigned(group, partition))
+      continue;
+    TopicLag& lag = lags[partition.topic];
+    lag.has_recent_commits = lag.has_recent_commits || !position.commits.empty();
+    lag.deleted += std::max<int64_t>(0, offsets->start - position.committed);
+    if (!position.next || position.share_lag == 0) continue;
+    ++lag.partitions;
+    if (find_consumer_stall(snapshot, group, partition, position)) ++lag.stalled;
+    lag.records += position.share_lag.value_or(-1) > 0 ? *position.share_lag : offsets->end - position.next->offset;
+    lag.read_per_s += committed_per_s(position);
+    lag.written_per_s +=
+        static_cast<double>(offsets->recent_records()) * 1000 / static_cast<double>(snapshot.window_ms);
+    const Deletion deletion = deletion_of(snapshot, snapshot.topics.at(partition.topic), *offsets, *position.next);
+    if (deletion.in_ms < lag.deletion.in_ms) lag.deletion = deletion;
+    if (lag.oldest_ms >= 0 && lag.oldest_ms <= position.next->timestamp_ms) continue;
+    lag.oldest_ms = position.next->timestamp_ms;
+    lag.partition = partition.partition;
+  }
+  return lags;
+}
+
+// Returns the time to catch up at current rates, or null if the group is not catching up.
+std::optional<int64_t> catches_up_in_ms(const TopicLag& lag) {
+  if (lag.read_per_s <= lag.written_per_s * 1.05) return std::nullopt;
+  return static_cast<int64_t>(static_cast<double>(lag.records) * 1000 / (lag.read_per_s - lag.written_per_s));
+}
+
+void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const GroupSnapshot& group,
+                  const std::string& name, const TopicLag& lag) {
+  const std::string& id = group.description.id;
+  const bool has_members = !group.description.members.empty();
+  const int64_t age_ms = lag.oldest_ms < 0 ? 0 : snapshot.now_ms - lag.oldest_ms;
+  // By default, coordinators retain an empty group's offsets for a week, even if the group is no longer used.
+  const bool is_abandoned = !has_members && (age_ms > abandoned_ms || (lag.deleted > 0 && !lag.has_recent_commits));
+  const Subject subject{.topic = name, .partition = lag.partition, .group = id};
+
+  if (lag.deleted > 0 && !is_abandoned)
+    findings.push_back(
+        {.severity = Severity::critical,
+         .pitfall = "lag",
+         .subject = subject,
+         .summary = fmt::format("{} in topic {} were deleted before group {} consumed them",
+                                pluralize(static_cast<size_t>(lag.deleted), "record"), name, id),
+         .evidence = {"The committed offset is below the log start offset"},
+         .remedies = {fmt::format("Increase retention: moldau topic alter {} --set retention.ms=...", name),
+                      "auto.offset.reset determines where the group resumes: earliest or latest"}});
+  if (lag.records == 0) return;
+
+  Finding finding{
+      .severity = is_abandoned ? Severity::notice : Severity::warning, .pitfall = "lag", .subject = subject};
+  finding.evidence.push_back(fmt::format("Lag: {} in {}; the oldest record, in partition {}, is {} old",
+                                         pluralize(static_cast<size_t>(lag.records), "record"),
+                                         pluralize(lag.partitions, "partition"), lag.partition,
+                                         format_duration(age_ms)));
+  if (has_members && group.is_share_group())
+    finding.remedies = {"Add members: any number of them can share a partition"};
+  else if (has_members)
+    finding.remedies = {"Add consumers, up to the number of partitions, or speed up record processing"};
+  else
+    finding.remedies = {"Start the group's consumers",
+                        fmt::format("If the group is no longer needed: moldau group delete {}", id)};
+  const auto catches_up_ms = has_members ? catches_up_in_ms(lag) : std::nullopt;
+  if (catches_up_ms)
+    finding.evidence.push_back(
+        fmt::format("At the current rate, the group catches up in {}", format_duration(*catches_up_ms)));
+
+  const int64_t remaining_ms = lag.deletion.in_ms;
+  if (remaining_ms < age_ms / 3 && catches_up_ms.value_or(INT64_MAX) > remaining_ms) {
+    if (!is_abandoned) finding.severity = Severity::critical;
+    finding.summary =
+        fmt::format("Retention will delete records in topic {} that group {} has not consumed{}", name, id,
+                    remaining_ms == 0 ? "" : fmt::format(", starting in {}", format_duration(remaining_ms)));
+    finding.remedies.insert(finding.remedies.begin(), fmt::format("To buy time: moldau topic alter {} --set {}={}",
+                                                                  name, lag.deletion.setting, lag.deletion.value * 2));
+  } else if (age_ms < lag_threshold_ms || lag.stalled == lag.partitions) {
+    return;
+  } else if (has_members) {
+    if (catches_up_ms) finding.severity = Severity::notice;
+    finding.summary = fmt::format("Group {} is lagging {} behind on topic {}", id, format_duration(age_ms), name);
+  } else if (group.is_share_group()) {
+    finding.summary = fmt::format("Group {} has no members, and has not processed {} in topic {}", id,
+                                  pluralize(static_cast<size_t>(lag.records), "record"), name);
+    finding.remedies.back() += ". This also discards dead letters that have not been written yet";
+  } else {
+    finding.summary =
+        fmt::format("Group {} has no members, and has not consumed topic {} for {}", id, name, format_duration(age_ms));
+  }
+  findings.push_back(std::move(finding));
+}
+
+}  // namespace
+
+Findings find_lag(const ClusterSnapshot& snapshot) {
+  Findings findings;
+  for (const auto& [id, group] : snapshot.groups) {
+    if (id == client::resending_group) continue;  // its offsets only track which dead letters were resent
+    for (const auto& [topic, lag] : lags_of(snapshot, group)) add_findings(findings, snapshot, group, topic, lag);
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,139 @@
+// Detects keys that appear in several partitions because producers use different hash functions, which breaks per-key
+// ordering.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <set>
+
+#include "doctor/detectors/detectors.h"
+#include "doctor/detectors/formatting.h"
+#include "doctor/detectors/partitioners.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr size_t min_split_keys = 3;        // fewer could come from a manual test
+constexpr size_t max_key_placements = 500;  // enough to distinguish the hash functions
+constexpr size_t max_examples = 3;
+
+// A key that was found in a partition.
+struct KeyPlacement {
+  const Bytes* key = nullptr;
+  int32_t partition = 0;
+};
+
+// A partitioner, combined with the topic's current or an earlier partition count.
+struct Explanation {
+  const Partitioner* partitioner = nullptr;
+  int32_t partition_count = 0;
+
+  [[nodiscard]] bool matches(const KeyPlacement& placement) const {
+    return partitioner->partition_of(*placement.key, partition_count) == placement.partition;
+  }
+};
+
+Explanation best_explanation(const std::vector<KeyPlacement>& placements, int32_t partition_count) {
+  Explanation best;
+  int64_t best_count = -1;
+  const auto consider = [&](const Explanation& candidate) {
+    const auto match_count = std::ranges::count_if(
+        placements, [&candidate](const KeyPlacement& placement) { return candidate.matches(placement); });
+    if (match_count > best_count) {
+      best_count = match_count;
+      best = candidate;
+    }
+  };
+  for (const Partitioner& candidate : partitioners) consider({&candidate, partition_count});
+  // Records produced before partitions were added were hashed with the old partition count.
+  for (int32_t earlier = partition_count - 1; earlier > 0; --earlier)
+    for (const Partitioner& candidate : partitioners) consider({&candidate, earlier});
+  return best;
+}
+
+// Returns the partitioners that together explain the key placements, or an empty list. Each key has several placements,
+// so one partitioner can never explain them all. The last must explain nearly all the remaining ones, because any hash
+// matches some by chance.
+std::vector<Explanation> explain(std::vector<KeyPlacement> placements, int32_t partition_count) {
+  std::vector<Explanation> explanations;
+  while (explanations.size() < partitioners.size()) {
+    const size_t unexplained = placements.size();
+    const Explanation best = explanations.emplace_back(best_explanation(placements, partition_count));
+    const size_t explained =
+        std::erase_if(placements, [&best](const KeyPlacement& placement) { return best.matches(placement); });
+    if (explained * 10 < unexplained * 9) continue;
+    const double tried = static_cast<double>(partitioners.size()) * partition_count;
+    const double chance = tried * std::pow(partition_count, -static_cast<double>(explained));
+    if (chance > 0.01) break;
+    return explanations;
+  }
+  return {};
+}
+
+using PartitionsByKey = std::map<Bytes, std::set<int32_t>>;
+
+std::string example_of(const Bytes& key, const std::set<int32_t>& partitions) {
+  std::vector<std::string> numbers;
+  for (const int32_t partition : partitions) numbers.push_back(std::to_string(partition));
+  return fmt::format("{} in partitions {}", quoted(key), list_of(numbers));
+}
+
+// Whether most repeated keys appear in several partitions, which suggests that the producer ignores keys.
+bool ignores_keys(const PartitionsByKey& split, size_t repeated_keys) { return split.size() * 2 > repeated_keys; }
+
+}  // namespace
+
+Findings find_mixed_partitioners(const ClusterSnapshot& snapshot) {
+  Findings findings;
+  for (const auto& [name, topic] : snapshot.topics) {
+    const auto partition_count = static_cast<int32_t>(topic.partitions.size());
+    std::map<Bytes, int64_t> key_counts;
+    PartitionsByKey split;
+    for (int32_t index = 0; index < partition_count; ++index)
+      for (const SampledRecord& record : topic.partitions[static_cast<size_t>(index)].sample)
+        if (record.key && !record.key->empty()) {  // librdkafka spreads empty keys
+          ++key_counts[*record.key];
+          split[*record.key].insert(index);
+        }
+    std::erase_if(split, [](const auto& candidate) { return candidate.second.size() < 2; });
+    if (split.size() < min_split_keys) continue;
+    std::vector<KeyPlacement> placements;
+    std::vector<std::string> examples;
+    for (const auto& [key, partitions] : split) {
+      if (examples.size() < max_examples) examples.push_back(example_of(key, partitions));
+      for (const int32_t partition : partitions)
+        if (placements.size() < max_key_placements) placements.push_back({&key, partition});
+    }
+    const std::vector<Explanation> explanations = explain(std::move(placements), partition_count);
+    std::set<std::string_view> clients;
+    for (const Explanation& candidate : explanations) clients.insert(candidate.partitioner->clients);
+    if (clients.size() == 1) continue;  // partitions were added
+    const auto repeated = static_cast<size_t>(
+        std::ranges::count_if(key_counts, [](const auto& candidate) { return candidate.second > 1; }));
+    if (clients.empty() && !ignores_keys(split, repeated)) continue;
+    Finding& finding = findings.emplace_back(
+        Finding{.severity = clients.empty() ? Severity::notice : Severity::warning,
+                .pitfall = "mixed partitioners",
+                .subject = {.topic = name},
+                .summary = fmt::format("{} in topic {} appear in multiple partitions, which breaks per-key ordering",
+                                       pluralize(split.size(), "key"), name),
+                .evidence = {list_of(examples)}});
+    if (clients.empty()) {
+      finding.evidence.emplace_back(
+          "No known partitioner explains this: the producer ignores keys, as kafka-go does by default, or assigns "
+          "partitions explicitly");
+      finding.remedies = {
+          "If ordering matters, configure the producer to hash the key (kafka-go: Balancer: kafka.Murmur2Balancer{})"};
+      continue;
+    }
+    for (const std::string_view client : clients)
+      finding.evidence.push_back(fmt::format("Some were written by {}", client));
+    finding.remedies = {"Use the Java client's partitioner in all producers: in librdkafka, partitioner=murmur2_random",
+                        "Existing records stay in their current partitions"};
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,105 @@
+// Detects brokers that are down or unresponsive, and the partitions that are unavailable as a result.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "doctor/detectors/detectors.h"
+#include "doctor/detectors/formatting.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr std::string_view unavailable_brokers = "unavailable brokers";
+
+void add_partitions(Findings& findings, std::string_view problem, std::string_view consequence,
+                    const std::vector<std::string>& partitions) {
+  if (partitions.empty()) return;
+  findings.push_back(
+      {.severity = Severity::critical,
+       .pitfall = unavailable_brokers,
+       .summary = fmt::format("{} {}: {}", pluralize(partitions.size(), "partition"), problem, consequence),
+       .evidence = {list_of(partitions)},
+       .remedies = {"Start the missing brokers; moldau cluster status lists them"}});
+}
+
+void add_lost_partitions(Findings& findings, const std::vector<client::TopicPartition>& partitions) {
+  if (partitions.empty()) return;
+  std::vector<std::string> names;
+  for (const client::TopicPartition& partition : partitions) names.push_back(text_of(partition));
+  findings.push_back(
+      {.severity = Severity::critical,
+       .pitfall = unavailable_brokers,
+       .summary =
+           fmt::format("{} without a leader, although the brokers are running: no replica is known to have all records",
+                       pluralize(partitions.size(), "partition")),
+       .evidence = {list_of(names)},
+       .remedies = {
+           "If a failed or replaced disk can be restored, restart its broker with that disk",
+           fmt::format("Otherwise, accept data loss with an unclean leader election for each partition: moldau "
+                       "cluster elect --unclean --topic {} --partition {}",
+                       partitions.front().topic, partitions.front().partition)}});
+}
+
+void add_broker(Findings& findings, const ClusterSnapshot& snapshot, const client::BrokerDescription& broker) {
+  const bool is_unresponsive = snapshot.unresponsive_brokers.contains(broker.id);
+  if (!is_unresponsive && !broker.is_fenced) return;
+  size_t replicas = 0;
+  for (const auto& [name, topic] : snapshot.topics)
+    replicas += static_cast<size_t>(std::ranges::count_if(topic.metadata.partitions, [&broker](const auto& partition) {
+      return std::ranges::find(partition.replicas, broker.id) != partition.replicas.end();
+    }));
+  findings.push_back(
+      {.severity = is_unresponsive ? Severity::critical : Severity::warning,
+       .pitfall = unavailable_brokers,
+       .summary = is_unresponsive ? fmt::format("Broker {} is not responding, but has not been fenced", broker.id)
+                                  : fmt::format("Broker {} is down", broker.id),
+       .evidence = {fmt::format("{}:{}, hosting replicas of {}", broker.host, broker.port,
+                                pluralize(replicas, "partition"))},
+       .remedies = {
+           is_unresponsive
+               ? "Check its log, its disks and the network path to it"
+               : "Start the broker. If it is running, it is fenced: check its /health and log for the reason"}});
+  if (snapshot.has_controller)
+    findings.back().remedies.push_back(
+        fmt::format("If it is permanently lost: moldau cluster drain {} --unregister", broker.id));
+}
+
+}  // namespace
+
+Findings find_unavailable_brokers(const ClusterSnapshot& snapshot) {
+  std::vector<std::string> leaderless;
+  std::vector<client::TopicPartition> lost;
+  std::vector<std::string> under_min_isr;
+  const auto is_running = [&snapshot](int32_t broker) { return snapshot.is_running(broker); };
+  for (const auto& [name, topic] : snapshot.topics) {
+    const auto min_isr =
+        static_cast<size_t>(client::config_as_number(topic.settings, "min.insync.replicas").value_or(1));
+    for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
+      const client::PartitionMetadata& partition = topic.metadata.partitions[index];
+      const std::string text = text_of({name, static_cast<int32_t>(index)});
+      if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running))
+        lost.push_back({name, static_cast<int32_t>(index)});
+      else if (partition.leader_id < 0)
+        leaderless.push_back(text);
+      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // the effective min ISR
+        under_min_isr.push_back(text);
+    }
+  }
+  Findings findings;
+  if (!snapshot.has_controller)
+    findings.push_back(
+        {.severity = Severity::critical,
+         .pitfall = unavailable_brokers,
+         .summary = "No active controller is responding: leaders cannot be elected and topics cannot be created",
+         .evidence = {"The remaining findings may be out of date"},
+         .remedies = {"Start controllers until a majority is running"}});
+  for (const client::BrokerDescription& broker : snapshot.brokers) add_broker(findings, snapshot, broker);
+  add_partitions(findings, "without a leader", "produce and fetch requests fail", leaderless);
+  add_lost_partitions(findings, lost);
+  add_partitions(findings, "with an ISR smaller than min.insync.replicas",
+                 "writes with acks=all fail with NOT_ENOUGH_REPLICAS", under_min_isr);
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,358 @@
+#include "server/network/client_session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "broker/broker.h"
+#include "broker/metered_time.h"
+#include "security/tls/distinguished_name.h"
+
+namespace moldau::server {
+
+using runtime::task;
+
+static constexpr int64_t memory_wait_us = 30'000'000;
+static constexpr int64_t memory_recheck_us = 100'000;
+static constexpr size_t max_parts_per_write = 256;
+
+ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
+                             std::unique_ptr<runtime::Connection> connection, std::string listener_name,
+                             const ListenerSecurity& security, MemoryBudget& budget, PendingLogins& logins,
+                             const SessionLimits& limits, SessionCounters& counters)
+    : broker_(broker),
+      shard_(shard),
+      connection_(std::move(connection)),
+      budget_(budget),
+      logins_(logins),
+      memory_(shard.request_memory, [this] { evict(); }),
+      security_(security),
+      limits_(limits),
+      counters_(counters),
+      buffer_(budget, limits.max_frame_bytes),
+      timers_(limits.deadlines, {.is_serving = [this] { return in_flight_ > 0; },
+                                 .incomplete_bytes = [this] { return buffer_.pending_bytes(); },
+                                 .on_idle = [this] { close("idle"); },
+                                 .on_slow = [this] { reject_slow(); }}) {
+  if (security.tls != nullptr) {
+    std::unique_ptr<tls::Connection> encrypted = security.tls->wrap(std::move(connection_));
+    tls_ = encrypted.get();
+    connection_ = std::move(encrypted);
+  }
+  client_.peer = connection_->peer();
+  client_.local = connection_->local();
+  client_.listener_name = std::move(listener_name);
+  client_.role = broker.role_of(client_.listener_name);
+  client_.software_name = client_.software_version = "unknown";
+  client_.watch = std::make_shared<broker::ConnectionWatch>();
+  client_.memory = &memory_;
+  if (security.sasl != nullptr) {
+    client_.sasl = std::make_shared<security::SaslSession>(security.sasl);
+    buffer_.set_limits(logins.budget, std::min(limits.max_frame_bytes, security.sasl->max_receive_bytes));
+  }
+}
+
+task<void> ClientSession::run() {
+  timers_.start();
+  if (tls_ != nullptr || awaits_login()) begin_login();
+  if (co_await authenticate()) {
+    runtime::Scope loops;
+    loops.spawn(read_requests());
+    loops.spawn(write_responses());
+    co_await loops.join();
+    co_await requests_.join();
+  }
+  end_login();
+  timers_.stop();
+}
+
+// Connections that never authenticate must not crowd out legitimate clients.
+void ClientSession::begin_login() {
+  pending_login_ = logins_.sessions.insert(logins_.sessions.end(), this);
+  // OpenSSL allocates the declared size of a handshake message, up to 170 KiB.
+  const bool is_memory_low = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
+  while (logins_.sessions.size() > limits_.max_logins / (is_memory_low ? 4 : 1)) {
+    ClientSession& oldest = *logins_.sessions.front();
+    oldest.reject({broker::RejectionKind::slow, "too many unauthenticated connections, and this one is the oldest"});
+    oldest.end_login();  // in case it was closed before it started
+  }
+}
+
+void ClientSession::end_login() {
+  if (!pending_login_) return;
+  logins_.sessions.erase(*std::exchange(pending_login_, std::nullopt));
+  buffer_.set_limits(budget_, limits_.max_frame_bytes);
+}
+
+void ClientSession::evict() {
+  reject(
+      {broker::RejectionKind::memory, fmt::format("requests and unsent responses exceed this shard's memory limit of "
+                                                  "{} bytes, and this connection uses {} bytes",
+                                                  shard_.request_memory.limit_bytes(), memory_.bytes())});
+}
+
+task<bool> ClientSession::authenticate() {
+  if (tls_ == nullptr) co_return true;
+  timers_.set_incomplete(true);
+  const auto done = co_await tls_->handshake();
+  timers_.set_incomplete(false);
+  if (done && !closed_) {
+    const tls::CertificatePtr certificate = tls_->peer_certificate();
+    if (certificate == nullptr || client_.sasl != nullptr) co_return true;
+    const std::string subject = tls::subject_of(*certificate);
+    if (auto name = security_.principal_mapping.map(subject)) {
+      client_.principal.name = *std::move(name);
+      co_return true;
+    }
+    reject({broker::RejectionKind::tls, fmt::format("no rule in ssl.principal.mapping.rules matches {}", subject)});
+  }
+  if (closed_) co_return false;
+  if (tls_->failure_reason().empty())
+    close("the connection was lost during the TLS handshake");
+  else
+    reject({broker::RejectionKind::tls, tls_->failure_reason()});
+  co_return false;
+}
+
+void ClientSession::close(std::string_view reason) {
+  if (closed_) return;
+  closed_ = true;
+  reading_ = false;
+  log_debug("closing the connection from {}: {}", client_.peer.to_string(), reason);
+  if (buffer_.lacks_memory()) buffer_.budget().freed.notify_all();  // wakes up wait_for_memory()
+  end_login();
+  memory_.mark_closed();
+  client_.watch->close();
+  connection_->close();
+  changed_.notify_all();
+  response_ready_.notify_all();
+}
+
+void ClientSession::reject(broker::Rejection rejection) {
+  if (closed_) return;
+  shard_.rejections.count(rejection, client_.listener_name, client_.peer.host);
+  close(rejection.detail);
+}
+
+void ClientSession::reject_slow() {
+  if (awaits_login())
+    return reject({broker::RejectionKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
+  reject({broker::RejectionKind::slow, fmt::format("its request arrived too slowly: {} of {} bytes received",
+                                                   buffer_.pending_bytes(), buffer_.next_frame_bytes())});
+}
+
+// Waits until there is memory for a large block; false if the connection was closed meanwhile.
+task<bool> ClientSession::wait_for_memory() {
+  counters_.memory_waits->add();
+  const int64_t start_us = runtime::Shard::current().now_us();
+  bool is_in_time = true;
+  while (!closed_ && buffer_.lacks_memory() && is_in_time)
+    is_in_time = co_await buffer_.budget().freed.wait_until(start_us + memory_wait_us);
+  if (!is_in_time)
+    reject({broker::RejectionKind::memory,
+            "waited 30 s for request memory (queued.max.request.bytes or moldau.request.memory.bytes)"});
+  timers_.extend_deadline(runtime::Shard::current().now_us() - start_us);
+  co_return !closed_;
+}
+
+// Guesses the client's protocol from the first bytes of an invalid frame.
+static broker::Rejection diagnose_invalid_frame(ByteView bytes, FrameError fault, std::string_view limit,
+                                                uint32_t max_frame_bytes) {
+  using broker::RejectionKind;
+  const std::string_view text = as_text(bytes);
+  if (text.starts_with("\x16\x03")) return {RejectionKind::tls, "TLS on a plaintext listener"};
+  for (const std::string_view method : {"GET ", "POST", "HEAD", "PUT ", "OPTI", "DELE"})
+    if (text.starts_with(method)) return {RejectionKind::http, "HTTP on a Kafka listener"};
+  const auto size = load_be<int32_t>(bytes.data());
+  if (fault == FrameError::negative_size)
+    return {RejectionKind::frame_size, fmt::format("invalid frame size {}", size)};
+  return {RejectionKind::frame_size, fmt::format("frame size {} exceeds {} = {}", size, limit, max_frame_bytes)};
+}
+
+task<bool> ClientSession::wait_for_slot(bool overlaps) {
+  while (!closed_ && !is_closing_) {
+    const bool may_start = overlaps ? exclusive_ == 0 : in_flight_ == 0;
+    const bool has_memory = slots_.empty() || (memory_.may_hold_more() && budget_.has_room());
+    if (may_start && slots_.size() < limits_.max_in_flight_requests && has_memory) co_return true;
+    co_await changed_.wait();
+  }
+  co_return false;
+}
+
+bool ClientSession::awaits_login() const { return client_.sasl != nullptr && !client_.sasl->is_authenticated(); }
+bool ClientSession::is_logging_in() const {
+  return awaits_login() || (client_.sasl != nullptr && client_.sasl->is_exchanging());
+}
+
+// Mutes the connection after a quota violation. The response includes the throttle time, but not every client honors it
+// (KIP-219). In the meantime, requests stay in the socket buffers.
+task<void> ClientSession::wait_for_throttle() {
+  timers_.set_incomplete(false);  // the receive timeout starts after the throttle
+  buffer_.shrink();
+  while (!closed_ && runtime::Shard::current().now_us() < client_.throttled_until_us)
+    co_await changed_.wait_until(client_.throttled_until_us);
+  client_.throttled_until_us = 0;
+}
+
+// A request's memory use peaks while it is being processed. When many large requests arrive together, the later ones
+// wait briefly rather than evict other connections. Produce requests have already waited for frame memory.
+static bool is_under_pressure(const broker::RequestMemory& memory) {
+  return memory.used_bytes() > memory.limit_bytes() / 4 * 3;
+}
+
+static bool is_burst(const broker::RequestMemory& memory, ByteView frame) {
+  return is_under_pressure(memory) && frame.size() > 1024 &&
+         load_be<int16_t>(frame.data()) != static_cast<int16_t>(protocol::ApiKey::produce);
+}
+
+static task<void> wait_out_burst(const broker::RequestMemory& memory) {
+  for (int round = 0; round < 10 && is_under_pressure(memory); ++round) co_await runtime::sleep_ms(5);
+}
+
+task<void> ClientSession::read_requests() {
+  while (!closed_ && !is_closing_) {
+    if (client_.throttled_until_us > 0) co_await wait_for_throttle();
+    if (closed_) break;
+    if (!awaits_login()) end_login();
+    auto next = buffer_.next();
+    if (!next) {
+      reject(diagnose_invalid_frame(buffer_.pending(), next.error(),
+                                    awaits_login() ? "sasl.server.max.receive.size" : limits_.max_frame_reason,
+                                    buffer_.max_frame_bytes()));
+      break;
+    }
+    if (next->has_value()) {
+      timers_.set_incomplete(false);
+      if (is_burst(shard_.request_memory, (*next)->bytes)) co_await wait_out_burst(shard_.request_memory);
+      bool overlaps = broker::may_overlap((*next)->bytes);
+      if (!co_await wait_for_slot(overlaps)) break;
+      if (overlaps && is_logging_in()) {  // a raw SASL token can look like any request
+        overlaps = false;
+        if (!co_await wait_for_slot(overlaps)) break;
+      }
+      Slot& slot = slots_.emplace_back();
+      slot.overlaps = overlaps;
+      ++in_flight_;
+      if (!overlaps) ++exclusive_;
+      requests_.spawn(serve(std::move(**next), slot));
+      if (shard_.shard.is_turn_long()) co_await runtime::yield();
+      continue;
+    }
+    // Other connections wait for a frame that overdraws the budget, so that frame must not itself be queued, for
+    // example behind a long poll.
+    if (!slots_.empty() && buffer_.would_overdraw()) {
+      timers_.set_incomplete(false);
+      co_await changed_.wait_until(shard_.shard.now_us() + memory_recheck_us);
+      continue;
+    }
+    timers_.set_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
+    if (buffer_.lacks_memory() && !co_await wait_for_memory()) break;
+    if (buffer_.pending_bytes() > shard_.memory_plan.max_batch_bytes &&
+        broker_.replicas.environment.memory_alarm() == AlarmLevel::no_growth) {
+      reject({broker::RejectionKind::memory, fmt::format("received a frame larger than {} bytes during a memory alarm",
+                                                         shard_.memory_plan.max_batch_bytes)});
+      break;
+    }
+    const MutableByteView space = buffer_.space();
+    const auto read = co_await connection_->read(space);
+    if (!read || *read == 0) {
+      close(read ? "closed by the client" : "read failed");
+      break;
+    }
+    buffer_.filled(*read);
+    counters_.memory_used_bytes->set(static_cast<int64_t>(budget_.used_bytes));
+    counters_.bytes_in->add(*read);
+    timers_.record_activity();
+  }
+  reading_ = false;
+  response_ready_.notify_all();
+}
+
+static size_t memory_of(const broker::Reply& response) {
+  return response.frame.capacity() + response.ranges.size() * sizeof(broker::Reply::FileRange);
+}
+
+task<void> ClientSession::serve(Frame frame, Slot& slot) {
+  const ByteView bytes = frame.bytes;
+  slot.response = co_await broker::serve_request(broker_, shard_, client_, bytes, std::move(frame.owner));
+  slot.finished = true;
+  is_closing_ = is_closing_ || slot.response.close_connection || slot.response.rejection;
+  --in_flight_;
+  if (!slot.overlaps) --exclusive_;
+  if (!awaits_login()) end_login();
+  if (!closed_) {
+    slot.memory = broker::RequestMemory::Charge(memory_, memory_of(slot.response));
+    unconfirmed_memory_ = {};
+    unconfirmed_memory_ = broker::RequestMemory::Charge(memory_, client_.unconfirmed_batches.size_bytes());
+  }
+  if (closed_) {  // free the memory now, since more requests may be served before the session is destroyed
+    slot.response = {};
+    slot.memory = {};
+  }
+  changed_.notify_all();
+  response_ready_.notify_all();
+}
+
+// Appends the bytes and file ranges of a response in the order in which they must be sent. Returns the size of the
+// ranges.
+static size_t append_parts(const broker::Reply& response, std::vector<runtime::OutputPart>& parts) {
+  ByteView rest = response.frame;
+  size_t done = 0;
+  size_t range_bytes = 0;
+  for (const broker::Reply::FileRange& range : response.ranges) {
+    parts.push_back({.bytes = rest.first(range.after_bytes - done)});
+    rest = rest.subspan(range.after_bytes - done);
+    done = range.after_bytes;
+    parts.push_back({.file = range.file, .file_position = range.position, .file_size_bytes = range.size_bytes});
+    range_bytes += range.size_bytes;
+  }
+  if (!rest.empty()) parts.push_back({.bytes = rest});
+  return range_bytes;
+}
+
+task<void> ClientSession::write_responses() {
+  std::vector<runtime::OutputPart> parts;
+  while (true) {
+    while (!closed_ && (slots_.empty() || !slots_.front().finished)) co_await response_ready_.wait();
+    if (closed_) break;
+    parts.clear();
+    size_t sent = 0;
+    size_t sent_bytes = 0;
+    size_t sent_range_bytes = 0;
+    bool closes = false;
+    for (const Slot& slot : slots_) {
+      if (!slot.finished || parts.size() >= max_parts_per_write) break;
+      if (slot.response.rejection) break;
+      ++sent;
+      sent_bytes += slot.response.frame.size();
+      sent_range_bytes += append_parts(slot.response, parts);
+      closes = slot.response.close_connection;
+      if (closes) break;
+    }
+    if (!parts.empty()) {
+      const broker::MeteredClientPtr metered_client = slots_.front().response.metered_client;
+      auto write = connection_->write(parts);
+      const auto written =
+          co_await (metered_client == nullptr ? std::move(write) : charge_time(metered_client, std::move(write)));
+      if (!written) {
+        close("write failed");
+        break;
+      }
+    }
+    counters_.bytes_out->add(sent_bytes + sent_range_bytes);
+    slots_.erase(slots_.begin(), slots_.begin() + static_cast<ptrdiff_t>(sent));
+    timers_.record_activity();
+    changed_.notify_all();
+    if (closes) {
+      close("a request that has no response failed");
+      break;
+    }
+    if (!slots_.empty() && slots_.front().finished && slots_.front().response.rejection) {
+      reject(*slots_.front().response.rejection);
+      break;
+    }
+  }
+}
+
+}  // namespace moldau::server

@@ -1,0 +1,36 @@
+#include "server/network/memory_budget.h"
+
+#include <algorithm>
+
+namespace moldau::server {
+
+std::unique_ptr<std::byte[]> BlockCache::acquire(size_t& capacity) {
+  if (capacity >= min_block_bytes) {
+    const auto fits = [&](const CachedBlock& block) {
+      return block.capacity >= capacity && block.capacity / 2 <= capacity;
+    };
+    if (const auto block = std::ranges::find_if(blocks_, fits); block != blocks_.end()) {
+      capacity = block->capacity;
+      cached_bytes_ -= capacity;
+      auto memory = std::move(block->memory);
+      blocks_.erase(block);
+      return memory;
+    }
+    // Round up, so that frames of similar size can reuse each other's memory.
+    capacity = (capacity + min_block_bytes - 1) / min_block_bytes * min_block_bytes;
+  }
+  return std::make_unique_for_overwrite<std::byte[]>(capacity);
+}
+
+void BlockCache::release(std::unique_ptr<std::byte[]> memory, size_t capacity) {
+  if (capacity < min_block_bytes || capacity > max_cached_bytes) return;
+  // Drop the oldest first: the newest is still in the CPU's cache, and has the size that clients use now.
+  while (cached_bytes_ + capacity > max_cached_bytes) {
+    cached_bytes_ -= blocks_.front().capacity;
+    blocks_.erase(blocks_.begin());
+  }
+  blocks_.push_back({std::move(memory), capacity});
+  cached_bytes_ += capacity;
+}
+
+}  // namespace moldau::server

@@ -1,0 +1,82 @@
+// Groups whose coordinator moves from broker to broker.
+#include "client/admin/topics.h"
+#include "client/groups/groups.h"
+#include "server/cluster_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+using client::Cluster;
+using runtime::task;
+
+constexpr auto read_topic = "orders";
+constexpr auto group = "g";
+
+task<void> make_read_topic(Cluster& cluster) {
+  const auto created =
+      co_await client::create_topic(cluster, {.name = read_topic, .partitions = 1, .replication_factor = 3});
+  EXPECT_TRUE(created) << created.error().to_string();
+}
+
+task<void> commit(Cluster& cluster, int64_t offset) {
+  std::vector<client::CommittedOffset> offsets{{.partition = {read_topic, 0}, .offset = offset}};
+  const auto committed = co_await client::commit_offsets(cluster, group, std::move(offsets));
+  EXPECT_TRUE(committed) << committed.error().to_string();
+}
+
+task<void> expect_committed(Cluster& cluster, int64_t offset) {
+  const auto offsets = co_await client::committed_offsets(cluster, group);
+  EXPECT_TRUE(offsets) << offsets.error().to_string();
+  EXPECT_EQ(offsets && !offsets->empty() ? offsets->front().offset : -1, offset);
+}
+
+// The coordinator's broker ID, which is the last octet of its address.
+task<int> coordinator(Cluster& cluster) {
+  const auto broker = co_await cluster.group_coordinator(group);
+  EXPECT_TRUE(broker) << broker.error().to_string();
+  if (!broker) co_return 1;
+  const std::string& address = (*broker)->address();
+  co_return address.at(address.find(':') - 1) - '0';
+}
+
+TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
+  TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client(make_read_topic);
+  int other = 0;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await commit(client, 1);
+    other = co_await coordinator(client) == 3 ? 2 : 3;
+  });
+  cluster.world.wire().faults.powered_off = 0;  // the machine refuses connections
+  cluster.world.wire().block_both(cluster.machine(other).host, cluster.machine(TestCluster::controller_id).host);
+  cluster.kill(other);
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    const auto groups = co_await client::list_groups(client);
+    EXPECT_EQ(groups ? groups->groups.at(0).id : groups.error().to_string(), group);
+  });
+}
+
+TEST(GroupsInCluster, keep_their_offsets_when_their_coordinator_is_killed) {
+  TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client(make_read_topic);
+  int64_t offset = 0;
+  for (int round = 0; round < 3; ++round) {
+    int killed = 0;
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      for (int i = 0; i < 10; ++i) co_await commit(client, ++offset);
+      killed = co_await coordinator(client);
+    });
+    cluster.kill(killed);
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      co_await expect_committed(client, offset);
+      EXPECT_NE(co_await coordinator(client), killed);
+    });
+    cluster.start(killed);
+    ASSERT_TRUE(cluster.run_until_ready());
+  }
+}
+
+}  // namespace
+}  // namespace moldau::server
