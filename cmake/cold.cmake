@@ -43,7 +43,7 @@ function(moldau_link_hot_first program)
     return()
   endif()
   foreach(module base protocol runtime tls storage client raft metadata quotas replication groups transactions share delivery
-                 security replicas coordinators schedules broker server ${ARGN})
+                 security replicas coordinators queues schedules broker server ${ARGN})
     if(TARGET moldau_${module}_hot)
       target_sources(${program} PRIVATE $<TARGET_OBJECTS:moldau_${module}_hot>)
     endif()

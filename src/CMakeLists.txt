@@ -34,12 +34,13 @@ set(moldau_node_for_test moldau_server moldau_protocol_json)
 moldau_module(quorum LIBRARIES moldau_storage moldau_client moldau_raft moldau_controller moldau_security
                      TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(replicas LIBRARIES moldau_quorum moldau_replication TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transactions moldau_share moldau_delivery
+moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transactions moldau_share
                            TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(schedules LIBRARIES moldau_coordinators TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(broker LIBRARIES moldau_schedules moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
+moldau_module(queues LIBRARIES moldau_coordinators moldau_delivery TEST_LIBRARIES ${moldau_node_for_test})
+moldau_module(schedules LIBRARIES moldau_coordinators moldau_delivery TEST_LIBRARIES ${moldau_node_for_test})
+moldau_module(broker LIBRARIES moldau_queues moldau_schedules moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(server LIBRARIES moldau_broker TEST_LIBRARIES moldau_protocol_json)
-foreach(module quorum replicas coordinators schedules broker server)
+foreach(module quorum replicas coordinators queues schedules broker server)
   moldau_link_hot_first(${module}_test simulated)
 endforeach()
 moldau_module(admin LIBRARIES moldau_broker prometheus-cpp::core)

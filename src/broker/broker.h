@@ -14,8 +14,8 @@
 #include "broker/logger_level.h"
 #include "broker/producer_ids.h"
 #include "coordinators/group_coordinators.h"
-#include "coordinators/share_readers.h"
 #include "coordinators/transaction_coordinators.h"
+#include "queues/share_readers.h"
 #include "quorum/controller_channel.h"
 #include "replicas/maintenance/replica_mover.h"
 #include "replicas/replicas.h"
@@ -29,8 +29,7 @@ class Broker final : public replicas::Subscriber {
   // All arguments must outlive the broker.
   Broker(replicas::Replicas& replicas, replicas::ReplicaMover& mover, quorum::ControllerChannel& controller,
          coordinators::GroupCoordinators& groups, coordinators::TransactionCoordinators& transactions,
-         coordinators::ShareCoordinators& shares, coordinators::ShareReaders& share_readers,
-         schedules::Schedules& schedules);
+         coordinators::ShareCoordinators& shares, queues::ShareReaders& share_readers, schedules::Schedules& schedules);
 
   replicas::Replicas& replicas;
   replicas::ReplicaMover& mover;
@@ -38,7 +37,7 @@ class Broker final : public replicas::Subscriber {
   coordinators::GroupCoordinators& groups;
   coordinators::TransactionCoordinators& transactions;
   coordinators::ShareCoordinators& shares;
-  coordinators::ShareReaders& share_readers;
+  queues::ShareReaders& share_readers;
   schedules::Schedules& schedules;
   const metadata::NodeConfig& config;
   SharedBuckets quota_buckets;

@@ -8,12 +8,14 @@
 #include <functional>
 
 #include "coordinators/coordinator_hosts.h"
-#include "coordinators/dead_letters.h"
 #include "coordinators/peer_connections.h"
 #include "security/gate.h"
 #include "share/state_coordinator.h"
 
 namespace moldau::coordinators {
+
+// Creates a topic that the coordinators need, unless it exists. Called on any shard.
+using CreateTopic = std::function<runtime::task<void>(std::string name)>;
 
 class ShareCoordinators final : public replicas::Subscriber {
  public:
@@ -32,12 +34,10 @@ class ShareCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<share::StateResult> submit_local(security::Authorized access,
                                                                share::StateRequest request);
 
-  // See dead_letters.h.
-  [[nodiscard]] runtime::task<result<int64_t, std::string>> produce_dead_letters(
-      std::string group, std::shared_ptr<replicas::Partition> partition, share::StateBatch records, bool was_rejected) {
-    return write_dead_letters(replicas_, peers_, create_topic_, std::move(group), std::move(partition), records,
-                              was_rejected);
-  }
+  // Shared with the dead-letter writer, whose requests must also fail once stop() is called.
+  [[nodiscard]] PeerConnections& peers() { return peers_; }
+  [[nodiscard]] const CreateTopic& topic_creator() const { return create_topic_; }
+  [[nodiscard]] const replicas::Replicas& local_replicas() const { return replicas_; }
   // A partition's high watermark, obtained from its leader; null if the leader is unavailable.
   [[nodiscard]] runtime::task<std::optional<int64_t>> end_offset(std::string topic, int32_t partition);
 

@@ -17,8 +17,8 @@
 #include "coordinators/group_coordinators.h"
 #include "coordinators/remote_verifier.h"
 #include "coordinators/share_coordinators.h"
-#include "coordinators/share_readers.h"
 #include "coordinators/transaction_coordinators.h"
+#include "queues/share_readers.h"
 #include "quorum/controller_channel.h"
 #include "replicas/directories/cordoned_directories.h"
 #include "replicas/directories/directory_assignments.h"
@@ -130,7 +130,7 @@ class Node final : private replicas::Subscriber {
   coordinators::RemoteVerifier remote_verifier_;
   coordinators::TransactionCoordinators transactions_;
   coordinators::ShareCoordinators shares_;
-  coordinators::ShareReaders share_readers_;
+  queues::ShareReaders share_readers_;
   coordinators::GroupCoordinators groups_;
   schedules::Schedules schedules_;
   broker::Broker broker_;

@@ -13,21 +13,21 @@
 #include "broker/partition_requests.h"
 #include "broker/reply.h"
 #include "broker/share_groups.h"
-#include "coordinators/share_reader.h"
 #include "metadata/client_view.h"
 #include "protocol/messages/share_acknowledge_request.h"
 #include "protocol/messages/share_acknowledge_response.h"
 #include "protocol/messages/share_fetch_request.h"
 #include "protocol/messages/share_fetch_response.h"
+#include "queues/share_reader.h"
 
 namespace moldau::broker {
 
-using coordinators::ShareReadResult;
 using protocol::ErrorCode;
 using protocol::ShareAcknowledgeRequest;
 using protocol::ShareAcknowledgeResponse;
 using protocol::ShareFetchRequest;
 using protocol::ShareFetchResponse;
+using queues::ShareReadResult;
 using replicas::FetchWatch;
 using replicas::Partition;
 using runtime::task;
@@ -49,7 +49,7 @@ struct AcknowledgeCall {
   static constexpr bool is_concurrent = true;  // each waits for the share state to be persisted
   security::Authorized access;
   replicas::PartitionKey key;
-  coordinators::ShareReaders* readers = nullptr;
+  queues::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
   share::HolderPtr holder;
   PartitionAcknowledgements* acknowledgements = nullptr;
@@ -59,7 +59,7 @@ struct AcknowledgeCall {
 
  private:
   static task<void> apply(const AcknowledgeCall& call, Partition& partition) {
-    const std::shared_ptr<coordinators::ShareReader> reader = call.readers->open(*call.group, partition);
+    const std::shared_ptr<queues::ShareReader> reader = call.readers->open(*call.group, partition);
     call.acknowledgements->outcome = co_await reader->acknowledge(call.holder, call.acknowledgements->batches);
   }
 };
@@ -103,7 +103,7 @@ task<void> acknowledge(RequestContext& context, const Gate<api>& gate, const std
 struct ReadCall {
   security::Authorized access;
   replicas::PartitionKey key;
-  coordinators::ShareReaders* readers = nullptr;
+  queues::ShareReaders* readers = nullptr;
   const std::string* group = nullptr;
   share::HolderPtr holder;
   share::AcquireOptions options;
@@ -116,7 +116,7 @@ struct ReadCall {
 
  private:
   static task<void> read_one(const ReadCall& call, Partition& partition) {
-    const std::shared_ptr<coordinators::ShareReader> reader = call.readers->open(*call.group, partition);
+    const std::shared_ptr<queues::ShareReader> reader = call.readers->open(*call.group, partition);
     *call.result = co_await reader->read(call.holder, call.options, call.max_bytes, call.watch);
   }
 };
@@ -321,7 +321,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
                                             : item.outcome.message;
     add_share_leader_hint(context, item.topic_partition, item.outcome.error, response, entry);
   }
-  std::map<TopicIdPartition, const coordinators::ShareFetchBatches*> with_records;
+  std::map<TopicIdPartition, const queues::ShareFetchBatches*> with_records;
   for (const SharePartitionRead& item : reads) {
     auto& entry = entries.entry_for(item.topic_partition);
     entry.error_code = item.read.error;
@@ -355,7 +355,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
     for (const auto& partition : topic.partitions) {
       const auto read = with_records.find({topic.topic_id, partition.partition_index});
       if (read == with_records.end() || read->second->ranges.empty()) continue;
-      const coordinators::ShareFetchBatches& batches = *read->second;
+      const queues::ShareFetchBatches& batches = *read->second;
       MOLDAU_ASSERT(placeholder != reply.ranges.end() && placeholder->size_bytes == batches.range_bytes());
       const size_t begin = placeholder->after_bytes - batches.rebuilt.size();
       for (const auto& range : batches.ranges)

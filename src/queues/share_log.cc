@@ -1,4 +1,4 @@
-#include "coordinators/share_log.h"
+#include "queues/share_log.h"
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@
 #include "storage/batch_scanner.h"
 #include "storage/compaction/key_hash.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 
 using runtime::task;
 
@@ -246,4 +246,4 @@ void ShareFetchBatches::add(const ShareLogSlice& part, std::span<const share::Ac
   }
 }
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

@@ -1,4 +1,4 @@
-#include "coordinators/dead_letters.h"
+#include "queues/dead_letters.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "protocol/record_timestamp_iterator.h"
 #include "schedules/delivery/record_times.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 
 using protocol::ErrorCode;
 using protocol::RecordHeader;
@@ -80,8 +80,8 @@ std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, c
   return topic;
 }
 
-task<ErrorCode> produce(const replicas::Replicas& replicas, PeerConnections& peers, const Destination& target,
-                        Bytes batch) {
+task<ErrorCode> produce(const replicas::Replicas& replicas, coordinators::PeerConnections& peers,
+                        const Destination& target, Bytes batch) {
   if (target.leader == replicas.config.node_id.value()) {
     replicas::ReplicaShard& owner = replicas.shard_of(target.topic_id, target.partition);
     co_return co_await runtime::call_on(owner.shard, [&]() -> task<ErrorCode> {
@@ -188,8 +188,9 @@ result<protocol::BatchBuilder, std::string> build_dead_letters(ByteView bytes, c
 
 }  // namespace
 
-task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& replicas, PeerConnections& peers,
-                                                      const CreateTopic& create_topic, std::string group,
+task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& replicas,
+                                                      coordinators::PeerConnections& peers,
+                                                      const coordinators::CreateTopic& create_topic, std::string group,
                                                       std::shared_ptr<replicas::Partition> partition,
                                                       share::StateBatch records, bool was_rejected) {
   if (const auto missing = topic_to_create(replicas, group)) co_await create_topic(*missing);
@@ -234,4 +235,4 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
   }
 }
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

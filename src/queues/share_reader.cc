@@ -1,11 +1,12 @@
-#include "coordinators/share_reader.h"
+#include "queues/share_reader.h"
 
 #include <algorithm>
 
 #include "base/log.h"
 #include "metadata/config/iso_duration.h"
+#include "queues/dead_letters.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 
 using protocol::ErrorCode;
 using runtime::task;
@@ -18,7 +19,7 @@ static constexpr int max_empty_scans = 8;  // before returning the records acqui
 static int64_t shard_now_ms() { return runtime::Shard::current().now_us() / 1000; }
 
 ShareReader::ShareReader(std::string group, std::shared_ptr<replicas::Partition> partition,
-                         ShareCoordinators& coordinators, std::function<Settings()> settings)
+                         coordinators::ShareCoordinators& coordinators, std::function<Settings()> settings)
     : group_(std::move(group)),
       partition_(std::move(partition)),
       leader_epoch_(partition_->leader_epoch()),
@@ -158,7 +159,9 @@ task<void> ShareReader::send_dead_letters() {
       continue;
     }
     const bool was_rejected = next.delivery_count < settings_().limits.max_delivery_count;
-    const auto written = co_await coordinators_.produce_dead_letters(group_, partition_, next, was_rejected);
+    const auto written =
+        co_await write_dead_letters(coordinators_.local_replicas(), coordinators_.peers(),
+                                    coordinators_.topic_creator(), group_, partition_, next, was_rejected);
     if (!state_ || is_stopped_) break;
     if (written) {
       state_->mark_dead_lettered(next.first_offset, *written - 1);
@@ -307,4 +310,4 @@ task<void> ShareReader::stop() {
   co_await background_.join();
 }
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

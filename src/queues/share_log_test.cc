@@ -1,10 +1,10 @@
-#include "coordinators/share_log.h"
+#include "queues/share_log.h"
 
 #include <gmock/gmock.h>
 
 #include "protocol/batch_builder.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 namespace {
 
 TEST(ShareLog, key_hash_is_stable) { EXPECT_EQ(hash_of_key(as_bytes("order 4711")), 0x2412050884ccf9aaU); }
@@ -40,4 +40,4 @@ TEST(ShareLog, rebuilds_a_batch_with_few_acquired_records) {
 }
 
 }  // namespace
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

@@ -1,5 +1,5 @@
 // Single-node share group tests, from a member's first heartbeat to recovery after a power loss.
-#include "coordinators/share_readers.h"
+#include "queues/share_readers.h"
 
 #include <gmock/gmock.h>
 
@@ -31,7 +31,7 @@
 #include "replicas/directories/log_directories_for_test.h"
 #include "security/rule_authorizer_for_test.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 namespace {
 
 using namespace protocol;
@@ -582,4 +582,4 @@ TEST(ShareReaders, key_order_survives_a_power_loss) {
 }
 
 }  // namespace
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

@@ -17,13 +17,13 @@ namespace moldau::share {
 class SharePartition;
 }
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 
 class ShareReader;
 
 class ShareReaders final : public replicas::Subscriber {
  public:
-  ShareReaders(replicas::Replicas& replicas, ShareCoordinators& coordinators);
+  ShareReaders(replicas::Replicas& replicas, coordinators::ShareCoordinators& coordinators);
 
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   [[nodiscard]] runtime::task<void> stop();
@@ -66,9 +66,9 @@ class ShareReaders final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<void> wake_reader(share::StateKey key);
 
   replicas::Replicas& replicas_;
-  ShareCoordinators& coordinators_;
+  coordinators::ShareCoordinators& coordinators_;
   runtime::PerShard<ShardReaders> per_shard_;
   std::atomic<bool> is_stopped_{false};
 };
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

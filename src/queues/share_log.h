@@ -6,7 +6,7 @@
 #include "replicas/partition.h"
 #include "share/share_partition.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 
 // This hash is persisted in share-partition state, so it must never change. See share::ReadRecord.
 [[nodiscard]] uint64_t hash_of_key(ByteView key);
@@ -46,4 +46,4 @@ struct ShareFetchBatches {
   void add(const ShareLogSlice& part, std::span<const share::AcquiredRange> acquired);
 };
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

@@ -1,12 +1,12 @@
-#include "coordinators/share_readers.h"
+#include "queues/share_readers.h"
 
 #include <algorithm>
 #include <charconv>
 
-#include "coordinators/share_reader.h"
 #include "metadata/group_settings.h"
+#include "queues/share_reader.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 
 using runtime::task;
 
@@ -36,7 +36,7 @@ static ShareReader::Settings settings_of(const metadata::MetadataImage& image,
       .auto_offset_reset = string_config("share.auto.offset.reset", "latest")};
 }
 
-ShareReaders::ShareReaders(replicas::Replicas& replicas, ShareCoordinators& coordinators)
+ShareReaders::ShareReaders(replicas::Replicas& replicas, coordinators::ShareCoordinators& coordinators)
     : replicas_(replicas),
       coordinators_(coordinators),
       per_shard_(replicas.environment.shards(),
@@ -171,4 +171,4 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
   co_return families;
 }
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

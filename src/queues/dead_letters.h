@@ -6,14 +6,11 @@
 #include <memory>
 #include <string>
 
-#include "coordinators/peer_connections.h"
+#include "coordinators/share_coordinators.h"
 #include "replicas/partition.h"
 #include "share/record_state.h"
 
-namespace moldau::coordinators {
-
-// Creates a topic that the coordinators need, unless it exists. Called on any shard.
-using CreateTopic = std::function<runtime::task<void>(std::string name)>;
+namespace moldau::queues {
 
 // Writes dead letters for a prefix of `records`, an offset range of `partition`. Once they are committed, returns the
 // offset to continue from. A dead letter's headers identify the source record and the cause; with
@@ -22,7 +19,8 @@ using CreateTopic = std::function<runtime::task<void>(std::string name)>;
 //
 // Call on the partition's owning shard. Writes are at-least-once: a retry after a failure may produce duplicates.
 [[nodiscard]] runtime::task<result<int64_t, std::string>> write_dead_letters(
-    const replicas::Replicas& replicas, PeerConnections& peers, const CreateTopic& create_topic, std::string group,
-    std::shared_ptr<replicas::Partition> partition, share::StateBatch records, bool was_rejected);
+    const replicas::Replicas& replicas, coordinators::PeerConnections& peers,
+    const coordinators::CreateTopic& create_topic, std::string group, std::shared_ptr<replicas::Partition> partition,
+    share::StateBatch records, bool was_rejected);
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues

@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "coordinators/share_coordinators.h"
-#include "coordinators/share_log.h"
+#include "queues/share_log.h"
 #include "replicas/fetch_watch.h"
 #include "replicas/partition.h"
 #include "share/share_partition.h"
 
-namespace moldau::coordinators {
+namespace moldau::queues {
 
 struct ShareReadResult {
   protocol::ErrorCode error = protocol::ErrorCode::none;
@@ -35,8 +35,8 @@ class ShareReader {
     bool reads_committed = false;              // share.isolation.level
     std::string auto_offset_reset = "latest";  // share.auto.offset.reset
   };
-  ShareReader(std::string group, std::shared_ptr<replicas::Partition> partition, ShareCoordinators& coordinators,
-              std::function<Settings()> settings);
+  ShareReader(std::string group, std::shared_ptr<replicas::Partition> partition,
+              coordinators::ShareCoordinators& coordinators, std::function<Settings()> settings);
   ~ShareReader();
 
   // Acquires records for a member and returns them; empty if none are available. `watch`, if set, fires when records
@@ -88,7 +88,7 @@ class ShareReader {
   const std::string group_;
   const std::shared_ptr<replicas::Partition> partition_;
   const int32_t leader_epoch_;
-  ShareCoordinators& coordinators_;
+  coordinators::ShareCoordinators& coordinators_;
   const std::function<Settings()> settings_;
   std::optional<share::SharePartition> state_;
   std::optional<share::SharePartition> previous_state_;  // kept while a reload is pending
@@ -107,4 +107,4 @@ class ShareReader {
   runtime::Scope background_;
 };
 
-}  // namespace moldau::coordinators
+}  // namespace moldau::queues
