@@ -4,7 +4,7 @@ option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 
 # Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
 set(moldau_cold_sources
-  admin/.* cli/.* client/.* controller/.* doctor/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
+  http/.* cli/.* client/.* controller/.* doctor/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
   metadata/config/.* protocol/messages/cold
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"

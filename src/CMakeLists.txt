@@ -14,6 +14,7 @@ moldau_library(simulated moldau_runtime "${simulated}")
 moldau_module(security/sasl LIBRARIES moldau_base moldau_re2 OpenSSL::Crypto Boost::json)
 moldau_module(security/tls LIBRARIES moldau_runtime OpenSSL::SSL)
 moldau_module(security/oauth LIBRARIES moldau_tls moldau_sasl Boost::url)
+moldau_module(http LIBRARIES moldau_base Boost::headers Threads::Threads prometheus-cpp::core)
 moldau_module(storage LONG_TESTS LIBRARIES moldau_protocol moldau_runtime Boost::json)
 moldau_module(client LIBRARIES moldau_protocol moldau_oauth moldau_tls)
 moldau_module(quorum/raft LIBRARIES moldau_protocol Boost::json)
@@ -39,16 +40,15 @@ moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transa
 moldau_module(queues LIBRARIES moldau_coordinators moldau_delivery TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(schedules LIBRARIES moldau_coordinators moldau_delivery TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(broker LIBRARIES moldau_queues moldau_schedules moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(server LIBRARIES moldau_broker TEST_LIBRARIES moldau_protocol_json)
+moldau_module(server LIBRARIES moldau_broker moldau_http TEST_LIBRARIES moldau_protocol_json)
 foreach(module quorum replicas coordinators queues schedules broker server)
   moldau_link_hot_first(${module}_test simulated)
 endforeach()
-moldau_module(admin LIBRARIES moldau_broker prometheus-cpp::core)
 # Sanitizers see the doctor and the console inside a node (tests/programs/moldau_node), and not the other commands, which are many sources.
 moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_client moldau_groups moldau_re2)
 include(page)
 moldau_module(cli NO_SANITIZED_TESTS
-                  LIBRARIES moldau_server moldau_admin moldau_client moldau_doctor moldau_record_json CLI11::CLI11
+                  LIBRARIES moldau_server moldau_client moldau_doctor moldau_record_json CLI11::CLI11
                             Boost::json moldau_page)
 
 add_executable(moldau cli/main.cc)

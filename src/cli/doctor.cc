@@ -53,9 +53,9 @@ task<ExitCode> examine_until_stopped(const Context& context, doctor::Examination
 
 ExitCode watch(const Context& context, const doctor::ExaminationOptions& options, int64_t interval_ms,
                const std::optional<HostPort>& address, DoctorMetrics& metrics) {
-  std::unique_ptr<admin::HttpServer> server;
+  std::unique_ptr<http::HttpServer> server;
   if (address) {
-    auto started = admin::HttpServer::start(address->host, address->port, metrics, std::string(program_version));
+    auto started = http::HttpServer::start(address->host, address->port, metrics, std::string(program_version));
     if (!started) {
       print_error(context, started.error(), "Choose another address with --metrics host:port");
       return ExitCode::failed;

@@ -38,12 +38,12 @@ void DoctorMetrics::set(const doctor::ClusterSnapshot& snapshot, const doctor::F
   problems_ = std::move(problems);
 }
 
-std::vector<MetricFamily> DoctorMetrics::collect(admin::Detail) {
+std::vector<MetricFamily> DoctorMetrics::collect(http::Detail) {
   const std::lock_guard lock(mutex_);
   return families_;
 }
 
-admin::MetricsSource::Readiness DoctorMetrics::readiness() {
+http::MetricsSource::Readiness DoctorMetrics::readiness() {
   const std::lock_guard lock(mutex_);
   return families_.empty() ? Readiness{.reason = "the first doctor run has not completed yet"}
                            : Readiness{.is_ready = true};

@@ -8,16 +8,16 @@
 #include <string>
 #include <vector>
 
-#include "admin/http_server.h"
 #include "doctor/detectors/detectors.h"
+#include "http/http_server.h"
 
 namespace moldau::cli {
 
-class DoctorMetrics final : public admin::MetricsSource {
+class DoctorMetrics final : public http::MetricsSource {
  public:
   void set(const doctor::ClusterSnapshot& snapshot, const doctor::Findings& findings);
 
-  std::vector<MetricFamily> collect(admin::Detail detail) override;
+  std::vector<MetricFamily> collect(http::Detail detail) override;
   Readiness readiness() override;
   std::vector<std::string> problems() override;
 

@@ -6,14 +6,14 @@
 #include <memory>
 #include <optional>
 
-#include "admin/http_server.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/config_file.h"
 #include "cli/local_host.h"
-#include "cli/node_metrics.h"
 #include "cli/secure_node.h"
 #include "cli/service_manager.h"
+#include "cli/start_http.h"
+#include "http/http_server.h"
 #include "server/run_server.h"
 
 namespace moldau::cli {

@@ -81,7 +81,7 @@ result<Access, Denial> local_access(const metadata::NodeConfig& node, const std:
 }
 
 result<Access, Denial> remote_access(const server::ListenerStatus& listeners, const std::vector<Listener>& usable,
-                                     const admin::HttpRequest& request) {
+                                     const http::HttpRequest& request) {
   constexpr const char* tunnel =
       "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or a TLS proxy on the node's host together with a listener that uses "
       "password authentication";
@@ -99,7 +99,7 @@ result<Access, Denial> remote_access(const server::ListenerStatus& listeners, co
 
 }  // namespace
 
-result<Access, Denial> decide_access(const server::ListenerStatus& listeners, const admin::HttpRequest& request) {
+result<Access, Denial> decide_access(const server::ListenerStatus& listeners, const http::HttpRequest& request) {
   const metadata::ConfigMap& config = listeners.config;
   const std::string global_mode = metadata::node_string(config, "moldau.console.access");
   const std::string mode =

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "admin/http_request.h"
 #include "base/result.h"
 #include "client/security.h"
+#include "http/http_request.h"
 #include "runtime/network.h"
 #include "server/network/node_listeners.h"
 
@@ -31,6 +31,6 @@ struct Denial {
 
 // Decides based on the listeners, moldau.console.access, moldau.console.remote.access and the request's source address.
 [[nodiscard]] result<Access, Denial> decide_access(const server::ListenerStatus& listeners,
-                                                   const admin::HttpRequest& request);
+                                                   const http::HttpRequest& request);
 
 }  // namespace moldau::cli::console

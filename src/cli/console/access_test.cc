@@ -12,14 +12,14 @@ struct ListenerSpec {
   std::string host;
 };
 
-const admin::HttpRequest local_request{.local_address = *parse_ip_address("127.0.0.1"), .is_loopback = true};
-const admin::HttpRequest proxied_request{
+const http::HttpRequest local_request{.local_address = *parse_ip_address("127.0.0.1"), .is_loopback = true};
+const http::HttpRequest proxied_request{
     .local_address = local_request.local_address, .is_loopback = true, .is_forwarded = true};
-const admin::HttpRequest remote_request{.local_address = *parse_ip_address("192.0.2.1")};
+const http::HttpRequest remote_request{.local_address = *parse_ip_address("192.0.2.1")};
 const metadata::ConfigMap remote_enabled{{"moldau.console.remote.access", "read-write"},
                                          {"sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512,GSSAPI"}};
 
-result<Access, Denial> access_of(const admin::HttpRequest& request, const std::vector<ListenerSpec>& listeners,
+result<Access, Denial> access_of(const http::HttpRequest& request, const std::vector<ListenerSpec>& listeners,
                                  const metadata::ConfigMap& config = remote_enabled, bool has_authorizer = false) {
   server::ListenerStatus status{.config = config};
   uint16_t port = 9092;
@@ -33,7 +33,7 @@ result<Access, Denial> access_of(const admin::HttpRequest& request, const std::v
 }
 
 TEST(ConsoleAccess, remote_access_is_opt_in_and_capped_by_local_access) {
-  const auto mode = [](const admin::HttpRequest& request, const metadata::ConfigMap& config) -> std::string {
+  const auto mode = [](const http::HttpRequest& request, const metadata::ConfigMap& config) -> std::string {
     const auto access = access_of(request, {{plaintext, ""}}, config);
     return !access ? "none" : access->is_read_only ? "read-only" : "read-write";
   };

@@ -19,9 +19,9 @@
 
 namespace moldau::cli::console {
 
-using admin::HttpRequest;
-using admin::HttpResponse;
 using client::Error;
+using http::HttpRequest;
+using http::HttpResponse;
 
 namespace {
 
@@ -72,7 +72,7 @@ std::string bootstrap_for(const HttpRequest& request, const Access& access) {
   return (request.is_local() ? access.address : runtime::Address{request.host, access.address.port}).to_string();
 }
 
-class Console final : public admin::PageHandler {
+class Console final : public http::PageHandler {
  public:
   Console(server::Node& node, const metadata::LoadedConfig& config) : node_(node), config_(config) {}
 
@@ -239,7 +239,7 @@ class Console final : public admin::PageHandler {
 
 }  // namespace
 
-std::unique_ptr<admin::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config) {
+std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config) {
   return std::make_unique<Console>(node, config);
 }
 

@@ -6,13 +6,12 @@
 
 #include <memory>
 
-#include "admin/page_handler.h"
+#include "http/page_handler.h"
 #include "server/node.h"
 
 namespace moldau::cli::console {
 
 // `node` must outlive the console. The thread starts on the first API request.
-[[nodiscard]] std::unique_ptr<admin::PageHandler> make_console(server::Node& node,
-                                                               const metadata::LoadedConfig& config);
+[[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config);
 
 }  // namespace moldau::cli::console

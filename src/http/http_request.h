@@ -7,7 +7,7 @@
 
 #include "base/ip_address.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 struct HttpRequest {
   std::string method;
@@ -33,4 +33,4 @@ struct HttpRequest {
   [[nodiscard]] bool is_local() const { return is_loopback && !is_forwarded; }
 };
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

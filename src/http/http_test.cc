@@ -1,11 +1,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "admin/http_response.h"
-#include "admin/metrics_text.h"
-#include "admin/process_metrics.h"
+#include "http/http_response.h"
+#include "http/metrics_text.h"
+#include "http/process_metrics.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 namespace {
 
 using ::testing::HasSubstr;
@@ -91,4 +91,4 @@ TEST(HttpResponses, scrape_can_select_topic_or_partition_granularity) {
 }
 
 }  // namespace
-}  // namespace moldau::admin
+}  // namespace moldau::http

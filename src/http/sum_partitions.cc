@@ -1,9 +1,9 @@
-#include "admin/sum_partitions.h"
+#include "http/sum_partitions.h"
 
 #include <algorithm>
 #include <map>
 
-namespace moldau::admin {
+namespace moldau::http {
 
 namespace {
 
@@ -36,4 +36,4 @@ void sum_partitions(std::vector<MetricFamily>& families) {
   }
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

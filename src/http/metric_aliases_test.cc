@@ -1,8 +1,8 @@
-#include "admin/metric_aliases.h"
+#include "http/metric_aliases.h"
 
 #include <gtest/gtest.h>
 
-namespace moldau::admin {
+namespace moldau::http {
 namespace {
 
 TEST(MetricAliases, are_copies_with_labels_that_dashboards_expect) {
@@ -42,4 +42,4 @@ TEST(MetricAliases, report_records_per_topic_and_in_total_like_kafka) {
 }
 
 }  // namespace
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,4 +1,4 @@
-#include "admin/http_server.h"
+#include "http/http_server.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,9 +12,9 @@
 #include <mutex>
 #include <string>
 
-#include "admin/connection_limits.h"
+#include "http/connection_limits.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 namespace {
 
 using ::testing::HasSubstr;
@@ -224,4 +224,4 @@ TEST_F(HttpPagesTest, cross_site_requests_are_rejected_except_links) {
 }
 
 }  // namespace
-}  // namespace moldau::admin
+}  // namespace moldau::http

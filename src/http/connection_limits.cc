@@ -1,10 +1,10 @@
-#include "admin/connection_limits.h"
+#include "http/connection_limits.h"
 
 #include <algorithm>
 #include <map>
 #include <set>
 
-namespace moldau::admin {
+namespace moldau::http {
 
 static bool has_too_many_bytes(std::span<const ConnectionLoad> connections) {
   std::set<const void*> counted;
@@ -35,4 +35,4 @@ std::optional<size_t> choose_eviction(std::span<const ConnectionLoad> connection
   return victim;
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -6,9 +6,9 @@
 
 #include "base/metrics.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 // Adds a renamed copy of each family that has an alias.
 void add_metric_aliases(std::vector<MetricFamily>& families);
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,4 +1,4 @@
-#include "admin/http_server.h"
+#include "http/http_server.h"
 
 #include <fmt/format.h>
 
@@ -15,18 +15,17 @@
 #include <utility>
 #include <vector>
 
-#include "admin/connection_limits.h"
-#include "admin/http_response.h"
 #include "base/letter_case.h"
 #include "base/log.h"
+#include "http/connection_limits.h"
+#include "http/http_response.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 namespace {
 
 namespace asio = boost::asio;
 namespace beast = boost::beast;
-namespace http = boost::beast::http;
 using tcp = asio::ip::tcp;
 
 constexpr uint32_t request_max_bytes = 8 * 1024;
@@ -47,7 +46,8 @@ std::string parse_host(std::string_view header) {
   return lower_case(header.substr(0, header.find(':')));
 }
 
-HttpRequest to_http_request(http::request<http::string_body>& message, const IpAddress& peer, const IpAddress& local) {
+HttpRequest to_http_request(beast::http::request<beast::http::string_body>& message, const IpAddress& peer,
+                            const IpAddress& local) {
   const auto header = [&message](const char* name) { return std::string(message[name]); };
   const auto has_any = [&message](std::initializer_list<const char*> names) {
     return std::ranges::any_of(names, [&message](const char* name) { return message.count(name) > 0; });
@@ -109,8 +109,9 @@ class Session : public std::enable_shared_from_this<Session> {
     parser_.header_limit(request_max_bytes);
     parser_.body_limit(shared_.pages == nullptr ? request_max_bytes : body_max_bytes);
     stream_.expires_after(step_timeout);
-    http::async_read_header(stream_, buffer_, parser_,
-                            [self = shared_from_this()](beast::error_code error, size_t) { self->read_body(error); });
+    beast::http::async_read_header(
+        stream_, buffer_, parser_,
+        [self = shared_from_this()](beast::error_code error, size_t) { self->read_body(error); });
   }
 
   void close() {
@@ -126,21 +127,21 @@ class Session : public std::enable_shared_from_this<Session> {
     payload_ = std::move(response);
     load = {.peer = load.peer, .body_bytes = payload_->body.size(), .shared_body = payload_.get()};
     shared_.enforce_limits(*this);
-    response_.result(static_cast<http::status>(payload_->status));
+    response_.result(static_cast<beast::http::status>(payload_->status));
     response_.version(11);
-    response_.set(http::field::content_type, payload_->content_type);
-    response_.set(http::field::cache_control, "no-store");
+    response_.set(beast::http::field::content_type, payload_->content_type);
+    response_.set(beast::http::field::cache_control, "no-store");
     response_.set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; base-uri 'none'");
     response_.set("Cross-Origin-Resource-Policy", "same-origin");
     response_.set("X-Content-Type-Options", "nosniff");
     response_.set("Referrer-Policy", "no-referrer");
     for (const auto& [name, value] : payload_->headers) response_.set(name, value);
-    if (payload_->status == 405) response_.set(http::field::allow, "GET, HEAD");
+    if (payload_->status == 405) response_.set(beast::http::field::allow, "GET, HEAD");
     response_.keep_alive(false);
     response_.content_length(payload_->body.size());
     if (!is_head_) response_.body() = {payload_->body.data(), payload_->body.size()};
     stream_.expires_after(step_timeout);
-    http::async_write(stream_, response_, [self = shared_from_this()](beast::error_code, size_t) {
+    beast::http::async_write(stream_, response_, [self = shared_from_this()](beast::error_code, size_t) {
       beast::error_code ignored;
       self->stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
       self->close();
@@ -156,14 +157,14 @@ class Session : public std::enable_shared_from_this<Session> {
     if (error || !is_open() || parser_.is_done()) return respond(error);
     load.body_bytes = parser_.content_length().value_or(body_max_bytes);
     shared_.enforce_limits(*this);
-    http::async_read(stream_, buffer_, parser_,
-                     [self = shared_from_this()](beast::error_code failed, size_t) { self->respond(failed); });
+    beast::http::async_read(stream_, buffer_, parser_,
+                            [self = shared_from_this()](beast::error_code failed, size_t) { self->respond(failed); });
   }
 
   void respond(beast::error_code error) {
     if (!is_open()) return;
     if (error) return reject(error);
-    is_head_ = parser_.get().method() == http::verb::head;
+    is_head_ = parser_.get().method() == beast::http::verb::head;
     beast::error_code ignored;
     HttpRequest request =
         to_http_request(parser_.get(), load.peer, address_of(stream_.socket().local_endpoint(ignored)));
@@ -180,10 +181,10 @@ class Session : public std::enable_shared_from_this<Session> {
   }
 
   void reject(beast::error_code error) {
-    const bool is_from_parser = error.category() == make_error_code(http::error::bad_method).category();
-    if (!is_from_parser || error == http::error::end_of_stream) return;  // the client disconnected or timed out
-    if (error == http::error::body_limit) return write({.status = 413, .body = "Request body too large.\n"});
-    if (error == http::error::header_limit || error == http::error::buffer_overflow)
+    const bool is_from_parser = error.category() == make_error_code(beast::http::error::bad_method).category();
+    if (!is_from_parser || error == beast::http::error::end_of_stream) return;  // the client disconnected or timed out
+    if (error == beast::http::error::body_limit) return write({.status = 413, .body = "Request body too large.\n"});
+    if (error == beast::http::error::header_limit || error == beast::http::error::buffer_overflow)
       return write({.status = 431, .body = "Request too large.\n"});
     write({.status = 400, .body = "Malformed HTTP request.\n"});
   }
@@ -208,11 +209,11 @@ class Session : public std::enable_shared_from_this<Session> {
   ServerState& shared_;
   bool is_head_ = false;
   beast::flat_buffer buffer_{2 * request_max_bytes};
-  http::request_parser<http::string_body> parser_;
+  beast::http::request_parser<beast::http::string_body> parser_;
   std::stop_source cancellation_;
   char unexpected_ = 0;  // clients send nothing after the request, so reading into this detects a disconnect
   std::shared_ptr<const HttpResponse> payload_;
-  http::response<http::span_body<const char>> response_;
+  beast::http::response<beast::http::span_body<const char>> response_;
 };
 
 void ServerState::enforce_limits(const Session& exempt) {
@@ -344,4 +345,4 @@ result<std::unique_ptr<HttpServer>, std::string> HttpServer::start(const std::st
   return server;
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,4 +1,4 @@
-#include "admin/metrics_text.h"
+#include "http/metrics_text.h"
 
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
@@ -7,7 +7,7 @@
 
 #include "base/readable.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 namespace {
 
@@ -75,4 +75,4 @@ std::string metrics_text(const std::vector<MetricFamily>& families) {
   return prometheus::TextSerializer().Serialize(converted);
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,10 +1,10 @@
-#include "admin/http_response.h"
+#include "http/http_response.h"
 
-#include "admin/metric_aliases.h"
-#include "admin/metrics_text.h"
-#include "admin/process_metrics.h"
+#include "http/metric_aliases.h"
+#include "http/metrics_text.h"
+#include "http/process_metrics.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 bool is_monitoring_path(std::string_view target) {
   const std::string_view path = target.substr(0, target.find('?'));
@@ -43,4 +43,4 @@ HttpResponse handle_http_request(std::string_view method, std::string_view targe
   return {.status = 404, .body = "Not found. Available paths: /health, /ready, /metrics.\n"};
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -8,7 +8,7 @@
 
 #include "base/metrics.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 // Whether series are per partition or per topic. `automatic` lets the source decide.
 enum class Detail : uint8_t { automatic, partitions, topics };
@@ -33,4 +33,4 @@ class MetricsSource {
   [[nodiscard]] virtual std::vector<std::string> failures() { return {}; }
 };
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

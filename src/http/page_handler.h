@@ -3,10 +3,10 @@
 
 #include <functional>
 
-#include "admin/http_request.h"
-#include "admin/http_response.h"
+#include "http/http_request.h"
+#include "http/http_response.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 class PageHandler {
  public:
@@ -17,4 +17,4 @@ class PageHandler {
   virtual void handle(HttpRequest request, ResponseCallback respond) = 0;
 };
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,10 +1,10 @@
-#include "admin/connection_limits.h"
+#include "http/connection_limits.h"
 
 #include <gtest/gtest.h>
 
 #include <vector>
 
-namespace moldau::admin {
+namespace moldau::http {
 namespace {
 
 TEST(ConnectionLimits, evicts_oldest_connection_of_busiest_peer) {
@@ -26,4 +26,4 @@ TEST(ConnectionLimits, shared_bodies_count_once_and_largest_is_excluded) {
 }
 
 }  // namespace
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,10 +1,10 @@
-#include "admin/shard_watch.h"
+#include "http/shard_watch.h"
 
 #include <fmt/format.h>
 
 #include "base/log.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 static std::string hang_message(const std::string& name, int ticks) {
   return fmt::format("{} has not responded for {} s: check the disks, and restart the node if it does not recover",
@@ -34,4 +34,4 @@ std::vector<std::string> ShardWatch::hung_shards() const {
   return hung;
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

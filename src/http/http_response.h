@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "admin/metrics_source.h"
+#include "http/metrics_source.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 struct HttpResponse {
   int status = 200;
@@ -29,4 +29,4 @@ struct HttpResponse {
 [[nodiscard]] HttpResponse handle_http_request(std::string_view method, std::string_view target, MetricsSource& source,
                                                std::string_view version);
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,4 +1,4 @@
-#include "admin/process_metrics.h"
+#include "http/process_metrics.h"
 
 #include <dirent.h>
 #include <malloc.h>
@@ -10,7 +10,7 @@
 #include <sstream>
 #include <string>
 
-namespace moldau::admin {
+namespace moldau::http {
 
 namespace {
 
@@ -101,4 +101,4 @@ std::vector<MetricFamily> process_metrics(std::string_view version) {
   return families;
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -10,12 +10,12 @@
 #include <memory>
 #include <string>
 
-#include "admin/cross_origin.h"
-#include "admin/metrics_source.h"
-#include "admin/page_handler.h"
 #include "base/result.h"
+#include "http/cross_origin.h"
+#include "http/metrics_source.h"
+#include "http/page_handler.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 class HttpServer {
  public:
@@ -35,4 +35,4 @@ class HttpServer {
   [[nodiscard]] virtual uint16_t port() const = 0;
 };
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

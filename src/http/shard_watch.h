@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace moldau::admin {
+namespace moldau::http {
 
 class ShardWatch {
  public:
@@ -37,4 +37,4 @@ class ShardWatch {
   std::vector<WatchedShard> shards_;
 };
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

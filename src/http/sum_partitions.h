@@ -5,11 +5,11 @@
 
 #include "base/metrics.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 // Removes the `partition` label and sums samples whose remaining labels match. Seconds and ratios use the maximum
 // instead.
 void sum_partitions(MetricFamily& family);
 void sum_partitions(std::vector<MetricFamily>& families);
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

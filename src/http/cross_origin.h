@@ -8,10 +8,10 @@
 #include <set>
 #include <string>
 
-#include "admin/http_request.h"
-#include "admin/http_response.h"
+#include "http/http_request.h"
+#include "http/http_response.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 // The lowercase host names that browsers may use for this node. IP addresses are always allowed.
 using HostNames = std::set<std::string, std::less<>>;
@@ -23,4 +23,4 @@ using HostNames = std::set<std::string, std::less<>>;
 [[nodiscard]] HttpResponse error_response(const HttpRequest& request, int status, std::string_view message,
                                           std::string_view advice);
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,8 +1,8 @@
-#include "admin/cross_origin.h"
+#include "http/cross_origin.h"
 
 #include <fmt/format.h>
 
-namespace moldau::admin {
+namespace moldau::http {
 
 HttpResponse error_response(const HttpRequest& request, int status, std::string_view message, std::string_view advice) {
   if (!request.is_for_api()) return {.status = status, .body = fmt::format("error: {}\n{}.\n", message, advice)};
@@ -31,4 +31,4 @@ std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, cons
   return std::nullopt;
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

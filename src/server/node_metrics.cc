@@ -1,7 +1,6 @@
-#include "cli/node_metrics.h"
+#include "server/node_metrics.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <chrono>
 #include <condition_variable>
@@ -9,16 +8,11 @@
 #include <mutex>
 #include <thread>
 
-#include "admin/http_server.h"
-#include "admin/shard_watch.h"
-#include "admin/sum_partitions.h"
-#include "base/letter_case.h"
-#include "base/log.h"
-#include "base/version.h"
 #include "broker/metrics/broker_metrics.h"
-#include "cli/console/console.h"
+#include "http/shard_watch.h"
+#include "http/sum_partitions.h"
 
-namespace moldau::cli {
+namespace moldau::server {
 
 namespace {
 
@@ -26,9 +20,9 @@ namespace {
 // Prometheus gigabytes.
 constexpr ptrdiff_t max_partitions_in_detail = 10'000;
 
-class NodeMetrics final : public admin::MetricsSource {
+class NodeMetrics final : public http::MetricsSource {
  public:
-  explicit NodeMetrics(server::Node& node) : node_(node) {
+  explicit NodeMetrics(Node& node) : node_(node) {
     const auto watch = [this](std::string name, runtime::Shard& shard) {
       watch_.add(std::move(name), [&shard](std::function<void()> job) { shard.post(std::move(job)); });
     };
@@ -38,25 +32,25 @@ class NodeMetrics final : public admin::MetricsSource {
     ticker_ = std::jthread([this](const std::stop_token& stop) { tick_until(stop); });
   }
 
-  std::vector<MetricFamily> collect(admin::Detail detail) override {
+  std::vector<MetricFamily> collect(http::Detail detail) override {
     std::vector<MetricFamily> all = node_.recorded_metrics();
     const size_t hung = watch_.hung_shards().size();
     all.push_back({"moldau_hung_shards",
                    "Number of unresponsive shards.",
                    MetricKind::gauge,
                    {MetricSample{.value = static_cast<double>(hung)}}});
-    std::optional<server::Node::Measurements> measurements = hung == 0 ? collect_from_shards() : std::nullopt;
+    std::optional<Node::Measurements> measurements = hung == 0 ? collect_from_shards() : std::nullopt;
     const auto partitions = measurements ? std::ranges::distance(broker::all_logs(measurements->broker)) : 0;
-    if (detail == admin::Detail::automatic)
-      detail = partitions > max_partitions_in_detail ? admin::Detail::topics : admin::Detail::partitions;
-    const bool is_by_topic = detail == admin::Detail::topics;
+    if (detail == http::Detail::automatic)
+      detail = partitions > max_partitions_in_detail ? http::Detail::topics : http::Detail::partitions;
+    const bool is_by_topic = detail == http::Detail::topics;
     if (measurements) {
       merge_metrics(all, std::move(measurements->others));
       merge_metrics(all,
                     broker::broker_metrics(measurements->broker, is_by_topic ? broker::SeriesGranularity::topics
                                                                              : broker::SeriesGranularity::partitions));
     }
-    if (is_by_topic) admin::sum_partitions(all);
+    if (is_by_topic) http::sum_partitions(all);
     return all;
   }
 
@@ -76,13 +70,13 @@ class NodeMetrics final : public admin::MetricsSource {
     std::unique_lock lock(mutex);
     while (!stop.stop_requested()) {
       watch_.tick();
-      never.wait_for(lock, stop, admin::ShardWatch::tick_interval, [] { return false; });
+      never.wait_for(lock, stop, http::ShardWatch::tick_interval, [] { return false; });
     }
   }
 
   // Returns null if the shards do not respond in time.
-  std::optional<server::Node::Measurements> collect_from_shards() {
-    using Measured = std::optional<server::Node::Measurements>;
+  std::optional<Node::Measurements> collect_from_shards() {
+    using Measured = std::optional<Node::Measurements>;
     if (!node_.is_ready()) return std::nullopt;
     std::promise<Measured> promise;
     std::future<Measured> future = promise.get_future();
@@ -92,46 +86,13 @@ class NodeMetrics final : public admin::MetricsSource {
     return future.get();
   }
 
-  server::Node& node_;
-  admin::ShardWatch watch_;
+  Node& node_;
+  http::ShardWatch watch_;
   std::jthread ticker_;
-};
-
-admin::HostNames host_names(const metadata::LoadedConfig& config) {
-  char hostname[256] = "";
-  (void)gethostname(hostname, sizeof hostname - 1);
-  admin::HostNames names{"localhost", lower_case(hostname), lower_case(config.node.extensions.http_host)};
-  for (const auto& listener : config.node.network.advertised_listeners) names.insert(lower_case(listener.host));
-  for (const std::string& name : metadata::node_list(config.static_config, "moldau.http.allowed.hosts"))
-    names.insert(lower_case(name));
-  return names;
-}
-
-struct Http {
-  std::unique_ptr<NodeMetrics> source;
-  std::unique_ptr<admin::HttpServer> server;    // destroyed before the source that it uses
-  std::unique_ptr<admin::PageHandler> console;  // destroyed first: it holds server connections
-
-  ~Http() {
-    if (server != nullptr) server->stop();
-  }
 };
 
 }  // namespace
 
-std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfig& config) {
-  const metadata::MoldauConfig& own = config.node.extensions;
-  auto http = std::make_shared<Http>();
-  http->source = std::make_unique<NodeMetrics>(node);
-  http->console = console::make_console(node, config);
-  auto server = admin::HttpServer::start(own.http_host, *own.http_port, *http->source, std::string(program_version),
-                                         http->console.get(), host_names(config));
-  if (!server) {
-    log_warning("cannot start the HTTP server (moldau.http.listener): {}", server.error());
-    return nullptr;
-  }
-  http->server = std::move(*server);
-  return http;
-}
+std::unique_ptr<http::MetricsSource> make_metrics_source(Node& node) { return std::make_unique<NodeMetrics>(node); }
 
-}  // namespace moldau::cli
+}  // namespace moldau::server

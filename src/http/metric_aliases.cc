@@ -1,11 +1,11 @@
-#include "admin/metric_aliases.h"
+#include "http/metric_aliases.h"
 
 #include <algorithm>
 #include <string_view>
 
-#include "admin/sum_partitions.h"
+#include "http/sum_partitions.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 namespace {
 
@@ -67,4 +67,4 @@ void add_metric_aliases(std::vector<MetricFamily>& families) {
   std::ranges::move(added, std::back_inserter(families));
 }
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

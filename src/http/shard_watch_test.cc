@@ -1,11 +1,11 @@
-#include "admin/shard_watch.h"
+#include "http/shard_watch.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <utility>
 
-namespace moldau::admin {
+namespace moldau::http {
 namespace {
 
 TEST(ShardWatch, reports_hung_shard_but_not_slow_shard) {
@@ -28,4 +28,4 @@ TEST(ShardWatch, reports_hung_shard_but_not_slow_shard) {
 }
 
 }  // namespace
-}  // namespace moldau::admin
+}  // namespace moldau::http

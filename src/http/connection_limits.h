@@ -9,7 +9,7 @@
 
 #include "base/ip_address.h"
 
-namespace moldau::admin {
+namespace moldau::http {
 
 inline constexpr size_t max_http_connections = 64;
 // Limits the total size of request and response bodies, excluding the largest, which may be a large node's metrics.
@@ -29,4 +29,4 @@ struct ConnectionLoad {
 // with the highest load. Returns null if the limits are met, or if evicting an unprotected connection would not help.
 [[nodiscard]] std::optional<size_t> choose_eviction(std::span<const ConnectionLoad> connections);
 
-}  // namespace moldau::admin
+}  // namespace moldau::http

@@ -1,8 +1,8 @@
-#include "admin/sum_partitions.h"
+#include "http/sum_partitions.h"
 
 #include <gtest/gtest.h>
 
-namespace moldau::admin {
+namespace moldau::http {
 namespace {
 
 MetricFamily lags(std::string name) {
@@ -25,4 +25,4 @@ TEST(SumPartitions, sums_record_counts_and_takes_maximum_of_ages) {
 }
 
 }  // namespace
-}  // namespace moldau::admin
+}  // namespace moldau::http

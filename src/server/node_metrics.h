@@ -1,0 +1,15 @@
+// Supplies a node's /metrics, /health and /ready endpoints. Called on the HTTP server's threads; a thread of its own
+// detects hung shards, so it is not used in the simulator.
+#pragma once
+
+#include <memory>
+
+#include "http/metrics_source.h"
+#include "server/node.h"
+
+namespace moldau::server {
+
+// `node` must outlive the result.
+[[nodiscard]] std::unique_ptr<http::MetricsSource> make_metrics_source(Node& node);
+
+}  // namespace moldau::server
