@@ -4,7 +4,7 @@ option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 
 # Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
 set(moldau_cold_sources
-  http/.* cli/.* client/.* controller/.* doctor/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
+  http/.* cli/.* client/.* console/.* tooling/.* controller/.* doctor/.* security/oauth/.* "quorum/[^/]*" security/sasl/.* telemetry/.*
   metadata/config/.* protocol/messages/cold
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
@@ -15,7 +15,7 @@ set(moldau_cold_sources
 set(moldau_hot_exceptions
   broker/handlers/list_offsets "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
-  "cli/(consume|produce|line_source|record_format|record_output)")
+  "cli/(consume|produce|line_source|record_output)" tooling/record_format)
 
 # moldau_split_cold(SOURCES COLD): moves the cold sources from the list SOURCES to the list COLD.
 function(moldau_split_cold sources_name cold_name)

@@ -44,14 +44,14 @@ moldau_module(server LIBRARIES moldau_broker moldau_http TEST_LIBRARIES moldau_p
 foreach(module quorum replicas coordinators queues schedules broker server)
   moldau_link_hot_first(${module}_test simulated)
 endforeach()
-# Sanitizers see the doctor and the console inside a node (tests/programs/moldau_node), and not the other commands, which are many sources.
-moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_client moldau_groups moldau_re2)
+# Sanitizer builds cover these inside a node (tests/programs/moldau_node), and skip the many sources of the other subcommands.
+moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_client moldau_groups moldau_delivery moldau_re2)
+moldau_module(tooling NO_SANITIZED_TESTS LIBRARIES moldau_doctor Boost::json)
 include(page)
-moldau_module(cli NO_SANITIZED_TESTS
-                  LIBRARIES moldau_server moldau_client moldau_doctor moldau_record_json CLI11::CLI11
-                            Boost::json moldau_page)
+moldau_module(console NO_SANITIZED_TESTS LIBRARIES moldau_server moldau_tooling moldau_page Boost::url)
+moldau_module(cli NO_SANITIZED_TESTS LIBRARIES moldau_console moldau_record_json CLI11::CLI11)
 
 add_executable(moldau cli/main.cc)
-moldau_link_hot_first(moldau cli)
+moldau_link_hot_first(moldau tooling cli)
 target_link_libraries(moldau PRIVATE moldau_cli)
 set_target_properties(moldau PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -4,8 +4,8 @@
 #include <boost/json/object.hpp>
 #include <tuple>
 
-#include "cli/table.h"
 #include "metadata/acl_codes.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -46,7 +46,7 @@ std::string acls_table(std::vector<client::Acl> acls) {
     return std::tie(acl.resource_type, acl.resource_name, acl.resource_pattern_type, acl.principal, acl.permission_type,
                     acl.operation, acl.host);
   });
-  Table table({{"RESOURCE"}, {"NAME"}, {"PATTERN"}, {"PRINCIPAL"}, {"PERMISSION"}, {"OPERATION"}, {"HOST"}});
+  tooling::Table table({{"RESOURCE"}, {"NAME"}, {"PATTERN"}, {"PRINCIPAL"}, {"PERMISSION"}, {"OPERATION"}, {"HOST"}});
   for (const client::Acl& acl : acls) {
     const AclLabels labels(acl);
     table.add(

@@ -7,7 +7,7 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -68,8 +68,8 @@ task<ExitCode> show(const Context& context, bool only_differences, client::Clust
         {"broker", (*broker)->address()}, {"apis", std::move(list)}, {"features", std::move(features)}});
     co_return ExitCode::ok;
   }
-  using enum Table::Align;
-  Table table({{"KEY", right}, {"API"}, {"OFFERED"}, {"KAFKA 4.4"}, {""}});
+  using enum tooling::Table::Align;
+  tooling::Table table({{"KEY", right}, {"API"}, {"OFFERED"}, {"KAFKA 4.4"}, {""}});
   for (const Row& row : rows) {
     table.add({std::to_string(row.key), row.name, range_text(row.offered), range_text(row.kafka),
                std::string(difference(row.offered, row.kafka))});
@@ -81,7 +81,7 @@ task<ExitCode> show(const Context& context, bool only_differences, client::Clust
   const auto& features = (*broker)->api_versions().finalized_features;
   if (!features.empty() && !only_differences) {
     print("\n");
-    Table levels({{"FEATURE"}, {"LEVEL", right}});
+    tooling::Table levels({{"FEATURE"}, {"LEVEL", right}});
     for (const auto& feature : features) levels.add({feature.name, std::to_string(feature.max_version_level)});
     print(levels.to_string());
   }

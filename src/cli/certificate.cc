@@ -12,7 +12,7 @@
 #include "cli/context.h"
 #include "cli/node_certificates.h"
 #include "cli/session.h"
-#include "cli/table.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 

@@ -6,10 +6,10 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/log_directories.h"
 #include "client/admin/nodes.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -49,8 +49,8 @@ task<ExitCode> show_brokers(const Context& context, client::Cluster& cluster) {
       if (partition.leader_id >= 0) ++loads[partition.leader_id].leaders;
       for (const int32_t replica : partition.replicas) ++loads[replica].replicas;
     }
-  using enum Table::Align;
-  Table table(
+  using enum tooling::Table::Align;
+  tooling::Table table(
       {{"BROKER", right}, {"ADDRESS"}, {"RACK"}, {"STATE"}, {"LEADERS", right}, {"REPLICAS", right}, {"SIZE", right}});
   boost::json::array json;
   for (const client::BrokerDescription& broker : description->brokers) {

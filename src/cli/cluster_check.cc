@@ -7,10 +7,10 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/nodes.h"
 #include "doctor/durability_baseline.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -23,7 +23,7 @@ static void show_deviations(const std::vector<Deviation>& found, size_t topics, 
         pluralize(topics, "topic"), doctor::durable_replication_factor, doctor::durable_min_insync_replicas));
     return;
   }
-  Table table({{"TOPIC"}, {"SETTING"}, {"VALUE"}, {"RECOMMENDED"}});
+  tooling::Table table({{"TOPIC"}, {"SETTING"}, {"VALUE"}, {"RECOMMENDED"}});
   for (const Deviation& deviation : found)
     table.add({deviation.topic, deviation.setting, deviation.value, deviation.recommended});
   print(table.to_string() + "\nTo fix this:\n");

@@ -4,12 +4,13 @@
 #include <memory>
 
 #include "cli/commands.h"
+#include "cli/config_changes.h"
 #include "cli/session.h"
-#include "cli/settings.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/configs.h"
 #include "metadata/config/config_tables.h"
+#include "tooling/settings.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -41,13 +42,13 @@ bool validate_config_names(const Context& context, const std::vector<client::Con
 }
 
 void show_settings(const Context& context, const ClusterConfigOptions& options, const client::ConfigEntries& entries) {
-  Table table({{"SETTING"}, {"VALUE"}, {"FROM"}});
+  tooling::Table table({{"SETTING"}, {"VALUE"}, {"FROM"}});
   boost::json::object json;
   for (const auto& [name, entry] : entries) {
     if (entry.source == client::ConfigEntry::Source::fallback && !options.with_defaults) continue;
-    table.add({name, value_of(entry), std::string(source_name(entry.source))});
+    table.add({name, tooling::value_of(entry), std::string(tooling::source_name(entry.source))});
     json[name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
-                                     {"source", source_name(entry.source)}};
+                                     {"source", tooling::source_name(entry.source)}};
   }
   if (context.is_json)
     print_json(json);

@@ -8,9 +8,9 @@
 #include "cli/commands.h"
 #include "cli/key_value.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "client/admin/features.h"
 #include "metadata/features.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -60,8 +60,8 @@ std::optional<std::vector<client::FeatureChange>> parse_levels(const Context& co
 }
 
 void show_features(const Context& context, const States& states) {
-  using enum Table::Align;
-  Table table({{"FEATURE"}, {"LEVEL", right}, {"SUPPORTED"}});
+  using enum tooling::Table::Align;
+  tooling::Table table({{"FEATURE"}, {"LEVEL", right}, {"SUPPORTED"}});
   boost::json::object json;
   for (const auto& [name, state] : states) {
     table.add({name, std::to_string(state.level), fmt::format("{} to {}", state.supported.min, state.supported.max)});

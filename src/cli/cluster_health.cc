@@ -7,8 +7,8 @@
 #include <boost/json/array.hpp>
 #include <set>
 
-#include "cli/table.h"
 #include "cli/units.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 

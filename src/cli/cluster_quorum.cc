@@ -6,9 +6,9 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/nodes.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -50,7 +50,7 @@ boost::json::array replicas_json(const std::vector<client::QuorumReplica>& repli
   return json;
 }
 
-void add_rows(Table& table, const std::vector<client::QuorumReplica>& replicas, std::string_view role,
+void add_rows(tooling::Table& table, const std::vector<client::QuorumReplica>& replicas, std::string_view role,
               const client::QuorumDescription& quorum, const QuorumProgress& progress) {
   for (const auto& replica : replicas) {
     const bool is_leader = replica.id == quorum.leader_id && role == "voter";
@@ -77,8 +77,8 @@ task<ExitCode> show_quorum(const Context& context, client::Cluster& cluster) {
   }
   print(fmt::format("Controller {} leads the metadata quorum in epoch {}; high watermark {}.\n\n", quorum->leader_id,
                     quorum->leader_epoch, format_count(quorum->high_watermark)));
-  using enum Table::Align;
-  Table table({{"NODE", right}, {"ROLE"}, {"LAG", right}, {"LAST FETCH", right}});
+  using enum tooling::Table::Align;
+  tooling::Table table({{"NODE", right}, {"ROLE"}, {"LAG", right}, {"LAST FETCH", right}});
   add_rows(table, quorum->voters, "voter", *quorum, progress);
   add_rows(table, quorum->observers, "observer", *quorum, progress);
   print(table.to_string());

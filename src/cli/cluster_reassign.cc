@@ -9,9 +9,9 @@
 #include "cli/commands.h"
 #include "cli/replica_moves.h"
 #include "cli/replication_throttle.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/log_directories.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -123,7 +123,8 @@ task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
   const ReplicaSizes sizes = co_await sizes_on(cluster, std::move(brokers));
   const auto list = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
   boost::json::array json;
-  Table table({{"PARTITION"}, {"REPLICAS"}, {"ADDING"}, {"REMOVING"}, {"COPIED", Table::Align::right}});
+  tooling::Table table(
+      {{"PARTITION"}, {"REPLICAS"}, {"ADDING"}, {"REMOVING"}, {"COPIED", tooling::Table::Align::right}});
   for (const auto& entry : *reassignments) {
     const auto copied = copied_percent(entry, sizes);
     json.push_back(boost::json::object{{"topic", entry.partition.topic},

@@ -130,7 +130,7 @@ ExitCode fail_with_usage(const Context& context, std::string_view message, std::
 
 ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_offset, bool has_tail, bool has_count) {
   ConsumeOptions options;
-  const auto from = parse_partition_list(args.from);
+  const auto from = tooling::parse_partition_list(args.from);
   if (!from)
     return fail_with_usage(context, fmt::format("invalid topic or partition list '{}'", args.from),
                            "Use TOPIC or TOPIC:PARTITIONS, such as orders:0,2,5-7");
@@ -163,7 +163,7 @@ ExitCode run_consume(const Context& context, const ConsumeArgs& args, bool has_o
   else if (args.isolation != "read_uncommitted")
     return fail_with_usage(context, fmt::format("invalid isolation level '{}'", args.isolation),
                            "Use read_committed or read_uncommitted");
-  auto format = RecordFormat::parse(context.is_json ? "json" : args.format);
+  auto format = tooling::RecordFormat::parse(context.is_json ? "json" : args.format);
   if (!format)
     return fail_with_usage(context, fmt::format("invalid format '{}'", args.format),
                            "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");

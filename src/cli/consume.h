@@ -6,16 +6,16 @@
 #include <string>
 
 #include "cli/context.h"
-#include "cli/partition_list.h"
 #include "cli/progress.h"
-#include "cli/record_format.h"
 #include "cli/session.h"
 #include "client/fetcher.h"
+#include "tooling/partition_list.h"
+#include "tooling/record_format.h"
 
 namespace moldau::cli {
 
 struct ConsumeOptions {
-  PartitionList from;
+  tooling::PartitionList from;
   std::string group;                // empty: read without a group
   std::optional<int64_t> offset;    // negative: relative to the end
   std::optional<int64_t> since_ms;  // Unix time; negative: relative to now
@@ -31,7 +31,7 @@ struct ConsumeOptions {
 // Prints records, and stops the command after `count` of them.
 class RecordOutput {
  public:
-  RecordOutput(const ConsumeOptions& options, RecordFormat format, bool show_progress)
+  RecordOutput(const ConsumeOptions& options, tooling::RecordFormat format, bool show_progress)
       : options_(options), format_(std::move(format)), progress_(show_progress) {}
 
   // Returns false after the last record: `count` is reached, or the output cannot be written.
@@ -48,7 +48,7 @@ class RecordOutput {
   bool is_output_ok();
 
   const ConsumeOptions& options_;
-  RecordFormat format_;
+  tooling::RecordFormat format_;
   Progress progress_;
   int64_t count_ = 0;
   int64_t bytes_ = 0;

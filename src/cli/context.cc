@@ -10,8 +10,8 @@
 #include <iostream>
 #include <string>
 
-#include "cli/table.h"
 #include "protocol/error_code.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 

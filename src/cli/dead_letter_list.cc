@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "cli/commands.h"
-#include "cli/dead_letters.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
+#include "tooling/dead_letters.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -35,10 +35,10 @@ std::string value_text(const DeadLetter& dead_letter) {
 }
 
 task<ExitCode> list(const Context& context, const ListOptions& options, client::Cluster& cluster) {
-  DeadLetterReader reader(cluster, options.topic, {});
+  tooling::DeadLetterReader reader(cluster, options.topic, {});
   if (const auto started = co_await reader.begin(options.all); !started) co_return fail_with(context, started.error());
-  using enum Table::Align;
-  Table table({{"DEAD LETTER"}, {"RECORD"}, {"GROUP"}, {"DELIVERIES", right}, {"REASON"}, {"VALUE"}});
+  using enum tooling::Table::Align;
+  tooling::Table table({{"DEAD LETTER"}, {"RECORD"}, {"GROUP"}, {"DELIVERIES", right}, {"REASON"}, {"VALUE"}});
   int64_t count = 0;
   while (true) {
     const auto dead_letters = co_await reader.read();
@@ -47,7 +47,7 @@ task<ExitCode> list(const Context& context, const ListOptions& options, client::
     for (const DeadLetter& dead_letter : *dead_letters) {
       if (++count > options.count) continue;
       if (context.is_json) {
-        print_json(dead_letter_json(dead_letter));
+        print_json(tooling::dead_letter_json(dead_letter));
         continue;
       }
       table.add({fmt::format("{}@{}", dead_letter.topic.partition, dead_letter.offset),

@@ -4,17 +4,17 @@
 #include <memory>
 
 #include "cli/commands.h"
-#include "cli/resend_dead_letters.h"
 #include "cli/session.h"
 #include "cli/units.h"
+#include "tooling/resend_dead_letters.h"
 
 namespace moldau::cli {
 
 static task<ExitCode> resend(const Context& context, const std::string& topic, bool skip_undeliverable,
                              client::Cluster& cluster) {
-  ResendOptions options{.skip_undeliverable = skip_undeliverable,
-                        .on_skipped = [&context](const std::string& reason) { warn(context, reason); }};
-  const ResendResult outcome = co_await resend_dead_letters(cluster, topic, std::move(options));
+  tooling::ResendOptions options{.skip_undeliverable = skip_undeliverable,
+                                 .on_skipped = [&context](const std::string& reason) { warn(context, reason); }};
+  const tooling::ResendResult outcome = co_await tooling::resend_dead_letters(cluster, topic, std::move(options));
   if (context.is_json)
     print_json(boost::json::object{{"topic", topic},
                                    {"sent_back", outcome.records},

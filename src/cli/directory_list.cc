@@ -3,9 +3,9 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/log_directories.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -50,16 +50,16 @@ task<ExitCode> list_directories(const Context& context, client::Cluster& cluster
     print_json(json);
     co_return ExitCode::ok;
   }
-  using Align = Table::Align;
-  Table table({{"DIRECTORY"},
-               {"STATE"},
-               {"PARTITIONS", Align::right},
-               {"MOVING HERE", Align::right},
-               {"SIZE", Align::right},
-               {"FREE", Align::right}});
+  using Align = tooling::Table::Align;
+  tooling::Table table({{"DIRECTORY"},
+                        {"STATE"},
+                        {"PARTITIONS", Align::right},
+                        {"MOVING HERE", Align::right},
+                        {"SIZE", Align::right},
+                        {"FREE", Align::right}});
   for (const auto& directory : *directories) table.add(row_of(directory));
   print(table.to_string());
-  Table moves({{"PARTITION"}, {"MOVING TO"}, {"RECORDS LEFT", Align::right}});
+  tooling::Table moves({{"PARTITION"}, {"MOVING TO"}, {"RECORDS LEFT", Align::right}});
   for (const auto& directory : *directories)
     for (const auto& replica : directory.replicas)
       if (replica.is_future)

@@ -6,10 +6,10 @@
 #include "base/version.h"
 #include "cli/commands.h"
 #include "cli/doctor_metrics.h"
-#include "cli/doctor_report.h"
 #include "cli/session.h"
 #include "cli/units.h"
 #include "doctor/examination.h"
+#include "tooling/doctor_report.h"
 
 namespace moldau::cli {
 
@@ -32,9 +32,9 @@ task<ExitCode> examine_once(const Context& context, const doctor::ExaminationOpt
   const doctor::Findings findings = doctor::diagnose(*snapshot);
   metrics.set(*snapshot, findings);
   if (context.is_json)
-    print_json(doctor_json(*snapshot, findings));
+    print_json(tooling::doctor_json(*snapshot, findings));
   else
-    print(doctor_report(*snapshot, findings));
+    print(tooling::doctor_report(*snapshot, findings));
   co_return doctor::is_healthy(findings) ? ExitCode::ok : ExitCode::unhealthy;
 }
 

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "cli/commands.h"
+#include "cli/config_changes.h"
 #include "cli/session.h"
-#include "cli/settings.h"
 #include "client/admin/configs.h"
 
 namespace moldau::cli {

@@ -4,9 +4,9 @@
 
 #include "base/readable.h"
 #include "cli/commands.h"
-#include "cli/group_output.h"
 #include "cli/session.h"
-#include "cli/settings.h"
+#include "tooling/group_output.h"
+#include "tooling/settings.h"
 
 namespace moldau::cli {
 
@@ -15,7 +15,7 @@ namespace {
 // A group can be configured before its first member joins.
 task<void> show_preconfigured_settings(client::Cluster& cluster, std::string name) {
   const auto settings = co_await client::fetch_group_config(cluster, name);
-  if (const std::string text = settings ? group_settings_text(*settings) : ""; !text.empty())
+  if (const std::string text = settings ? tooling::group_settings_text(*settings) : ""; !text.empty())
     print("Group " + printable(name) + " (settings apply once a member joins)\n" + text);
 }
 
@@ -32,18 +32,18 @@ task<ExitCode> describe_named_groups(const Context& context, const std::vector<s
         co_await show_preconfigured_settings(cluster, name);
       continue;
     }
-    const auto lags = co_await group_lag(cluster, *group);
+    const auto lags = co_await tooling::group_lag(cluster, *group);
     if (!lags) co_return fail_with(context, lags.error());
     // Best effort: the caller may lack DescribeConfigs permission, and brokers before Kafka 4.0 have no group configs.
     const auto settings = co_await client::fetch_group_config(cluster, name);
     if (context.is_json) {
-      boost::json::object json = group_json(*group, *lags);
-      json["settings"] = settings ? boost::json::value(settings_json(std::views::values(*settings))) : nullptr;
+      boost::json::object json = tooling::group_json(*group, *lags);
+      json["settings"] = settings ? boost::json::value(tooling::settings_json(std::views::values(*settings))) : nullptr;
       print_json(json);
       continue;
     }
     if (!std::exchange(is_first, false)) print("\n");
-    print(group_text(*group, *lags, settings.value_or(client::ConfigEntries())));
+    print(tooling::group_text(*group, *lags, settings.value_or(client::ConfigEntries())));
   }
   co_return exit_code;
 }

@@ -5,8 +5,8 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "client/groups/groups.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -26,7 +26,7 @@ void print_groups(const Context& context, const std::vector<client::ListedGroup>
     print("There are no groups. Create one by consuming: moldau consume TOPIC --group NAME\n");
     return;
   }
-  Table table({{"GROUP"}, {"STATE"}, {"TYPE"}, {"PROTOCOL"}});
+  tooling::Table table({{"GROUP"}, {"STATE"}, {"TYPE"}, {"PROTOCOL"}});
   for (const auto& group : groups) table.add({group.id, group.state, group.type, group.protocol_type});
   print(table.to_string());
 }

@@ -6,10 +6,10 @@
 #include <memory>
 
 #include "cli/commands.h"
-#include "cli/seek_plan.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
+#include "tooling/seek_plan.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -28,7 +28,7 @@ struct GroupSeekOptions {
   bool is_dry_run = false;
 };
 
-std::optional<SeekTarget> target_of(const Context& context, const GroupSeekOptions& options) {
+std::optional<tooling::SeekTarget> target_of(const Context& context, const GroupSeekOptions& options) {
   const int target_count = options.to_earliest + options.to_latest + (options.to_offset >= 0) +
                            !options.to_time.empty() + !options.back.empty() + options.has_shift;
   if (target_count != 1) {
@@ -37,32 +37,33 @@ std::optional<SeekTarget> target_of(const Context& context, const GroupSeekOptio
         "Specify exactly one of --to-earliest, --to-latest, --to-offset N, --to-time TIME, --back DURATION, --by N");
     return std::nullopt;
   }
-  if (options.to_earliest) return SeekTarget{SeekTarget::Kind::earliest};
-  if (options.to_latest) return SeekTarget{SeekTarget::Kind::latest};
-  if (options.to_offset >= 0) return SeekTarget{SeekTarget::Kind::offset, options.to_offset};
-  if (options.has_shift) return SeekTarget{SeekTarget::Kind::shift, options.shift};
+  if (options.to_earliest) return tooling::SeekTarget{tooling::SeekTarget::Kind::earliest};
+  if (options.to_latest) return tooling::SeekTarget{tooling::SeekTarget::Kind::latest};
+  if (options.to_offset >= 0) return tooling::SeekTarget{tooling::SeekTarget::Kind::offset, options.to_offset};
+  if (options.has_shift) return tooling::SeekTarget{tooling::SeekTarget::Kind::shift, options.shift};
   if (!options.to_time.empty()) {
-    if (const auto instant = parse_instant_ms(options.to_time)) return SeekTarget{SeekTarget::Kind::time, *instant};
+    if (const auto instant = parse_instant_ms(options.to_time))
+      return tooling::SeekTarget{tooling::SeekTarget::Kind::time, *instant};
     print_error(
         context, fmt::format("invalid time '{}'", options.to_time),
         "Use --to-time 2026-11-22T16:00:00Z (UTC if no zone is given), or @ followed by Unix time in milliseconds");
     return std::nullopt;
   }
   const auto duration = parse_duration_ms(options.back);
-  if (duration && *duration > 0) return SeekTarget{SeekTarget::Kind::time, -*duration};
+  if (duration && *duration > 0) return tooling::SeekTarget{tooling::SeekTarget::Kind::time, -*duration};
   print_error(context, fmt::format("invalid duration '{}'", options.back), "Use --back 90s, 2h, 1d12h or PT2H");
   return std::nullopt;
 }
 
-void show(const Context& context, const GroupSeekOptions& options, const std::vector<OffsetChange>& moves) {
+void show(const Context& context, const GroupSeekOptions& options, const std::vector<tooling::OffsetChange>& moves) {
   if (context.is_json) {
-    print_json(
-        boost::json::object{{"group", options.group}, {"dry_run", options.is_dry_run}, {"offsets", moves_json(moves)}});
+    print_json(boost::json::object{
+        {"group", options.group}, {"dry_run", options.is_dry_run}, {"offsets", tooling::moves_json(moves)}});
     return;
   }
-  using enum Table::Align;
-  Table table({{"TOPIC"}, {"PARTITION", right}, {"BEFORE", right}, {"AFTER", right}, {"STEP", right}});
-  for (const OffsetChange& move : moves) {
+  using enum tooling::Table::Align;
+  tooling::Table table({{"TOPIC"}, {"PARTITION", right}, {"BEFORE", right}, {"AFTER", right}, {"STEP", right}});
+  for (const tooling::OffsetChange& move : moves) {
     const int64_t step = move.after - move.before;
     table.add({move.partition.topic, std::to_string(move.partition.partition),
                move.before < 0 ? "-" : format_count(move.before), format_count(move.after),
@@ -73,12 +74,12 @@ void show(const Context& context, const GroupSeekOptions& options, const std::ve
     print("Nothing was changed. Without --dry-run, the group would continue at the offsets in column AFTER.\n");
 }
 
-task<ExitCode> seek(const Context& context, const GroupSeekOptions& options, SeekTarget target,
-                    std::vector<PartitionList> lists, client::Cluster& cluster) {
-  const auto moves = co_await plan_seek(cluster, options.group, target, std::move(lists));
+task<ExitCode> seek(const Context& context, const GroupSeekOptions& options, tooling::SeekTarget target,
+                    std::vector<tooling::PartitionList> lists, client::Cluster& cluster) {
+  const auto moves = co_await tooling::plan_seek(cluster, options.group, target, std::move(lists));
   if (!moves) co_return fail_with(context, moves.error());
   if (!options.is_dry_run)
-    if (const auto done = co_await seek_group(cluster, options.group, *moves); !done)
+    if (const auto done = co_await tooling::seek_group(cluster, options.group, *moves); !done)
       co_return fail_with(context, done.error());
   show(context, options, *moves);
   co_return ExitCode::ok;
@@ -104,9 +105,9 @@ void add_group_seek(Command group, Context& context) {
     options->has_shift = shift.is_given();
     const auto target = target_of(context, *options);
     if (!target) return ExitCode::usage;
-    std::vector<PartitionList> lists;
+    std::vector<tooling::PartitionList> lists;
     for (const std::string& topic : options->topics) {
-      auto list = parse_partition_list(topic);
+      auto list = tooling::parse_partition_list(topic);
       if (!list) {
         print_error(context, fmt::format("invalid topic or partition list '{}'", topic),
                     "Use --topic orders or --topic orders:0,2,5-7");

@@ -10,8 +10,6 @@
 #include "cli/log_check.h"
 #include "cli/log_files.h"
 #include "cli/log_records.h"
-#include "cli/record_format.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
@@ -19,6 +17,8 @@
 #include "storage/segment/offset_index.h"
 #include "storage/segment/time_index.h"
 #include "storage/segment/transaction_index.h"
+#include "tooling/record_format.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -78,14 +78,14 @@ void dump_record(Dump& dump, RecordDecoder decoder, const protocol::RecordBatchH
     json["decoded"] = decoded;
   } else {
     text += fmt::format(" key: {} value: {}", display_bytes(record.key), display_bytes(record.value));
-    put_bytes(json, "key", copy_of(record.key));
-    put_bytes(json, "value", copy_of(record.value));
+    tooling::put_bytes(json, "key", copy_of(record.key));
+    tooling::put_bytes(json, "value", copy_of(record.value));
   }
   boost::json::array headers;
   for (const auto& header : record.headers) {
     text += fmt::format(" {}: {}", printable(header.key), display_bytes(header.value));
     boost::json::object entry{{"name", header.key}};
-    put_bytes(entry, "value", copy_of(header.value));
+    tooling::put_bytes(entry, "value", copy_of(header.value));
     headers.push_back(std::move(entry));
   }
   if (!headers.empty()) json["headers"] = std::move(headers);
@@ -161,8 +161,8 @@ void dump_legacy(Dump& dump, const LogDumpOptions& options, uint64_t position, B
   for (const auto& record : batch->records) {
     if (!options.with_records || record.offset.value() < options.from_offset) continue;
     boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
-    put_bytes(json, "key", copy_of(record.key));
-    put_bytes(json, "value", copy_of(record.value));
+    tooling::put_bytes(json, "key", copy_of(record.key));
+    tooling::put_bytes(json, "value", copy_of(record.value));
     dump.line(fmt::format("    {} {} key: {} value: {}", record.offset.value(), format_timestamp(record.timestamp_ms),
                           display_bytes(record.key), display_bytes(record.value)),
               std::move(json));

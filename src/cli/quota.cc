@@ -10,9 +10,9 @@
 
 #include "cli/key_value.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "metadata/config/config_tables.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -34,7 +34,7 @@ std::string value_text(const std::string& key, double value) {
 task<ExitCode> list_quotas(const Context& context, client::Cluster& cluster) {
   const auto found = co_await client::quotas(cluster);
   if (!found) co_return fail_with(context, found.error());
-  Table table({{"FOR"}, {"QUOTA"}, {"VALUE", Table::Align::right}});
+  tooling::Table table({{"FOR"}, {"QUOTA"}, {"VALUE", tooling::Table::Align::right}});
   boost::json::array json;
   for (const auto& [entity, values] : *found) {
     boost::json::object values_json;

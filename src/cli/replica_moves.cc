@@ -9,9 +9,9 @@
 
 #include "cli/progress.h"
 #include "cli/replication_throttle.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/log_directories.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -36,7 +36,7 @@ void show_plan(const Context& context, const std::vector<ReplicaMove>& moves, bo
     print_json(boost::json::object{{"moves", std::move(json)}, {"dry_run", is_dry_run}});
     return;
   }
-  Table table({{"PARTITION"}, {"REPLICAS"}, {"NEW REPLICAS"}});
+  tooling::Table table({{"PARTITION"}, {"REPLICAS"}, {"NEW REPLICAS"}});
   for (const ReplicaMove& move : moves)
     table.add({partition_text(move.partition), fmt::format("{}", fmt::join(move.from, ",")),
                fmt::format("{}", fmt::join(move.to, ","))});

@@ -5,7 +5,7 @@
 #include "base/letter_case.h"
 #include "base/log.h"
 #include "base/version.h"
-#include "cli/console/console.h"
+#include "console/api/console.h"
 #include "http/http_server.h"
 #include "server/node_metrics.h"
 

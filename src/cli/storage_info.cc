@@ -9,8 +9,8 @@
 #include "cli/commands.h"
 #include "cli/config_file.h"
 #include "cli/context.h"
-#include "cli/table.h"
 #include "quorum/raft/format.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -42,7 +42,7 @@ ExitCode info(const Context& context, const ConfigSource& source) {
     print_error(context, state.error(), "");
     return ExitCode::failed;
   }
-  Table table({{"DIRECTORY"}, {"CLUSTER"}, {"DIRECTORY ID"}});
+  tooling::Table table({{"DIRECTORY"}, {"CLUSTER"}, {"DIRECTORY ID"}});
   boost::json::array json;
   for (const raft::DirectoryContents& entry : found) {
     const auto id = state->directory_ids.find(entry.directory);

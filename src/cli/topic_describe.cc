@@ -8,12 +8,12 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/settings.h"
-#include "cli/table.h"
-#include "cli/topic_schedule.h"
 #include "cli/units.h"
 #include "client/admin/topics.h"
 #include "client/offsets.h"
+#include "tooling/settings.h"
+#include "tooling/table.h"
+#include "tooling/topic_schedule.h"
 
 namespace moldau::cli {
 
@@ -33,7 +33,7 @@ struct PartitionOffsets {
 using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
 void show_json(const client::TopicMetadata& topic, const Settings& configs,
-               const std::vector<PartitionOffsets>& offsets, const std::optional<TopicSchedule>& schedule) {
+               const std::vector<PartitionOffsets>& offsets, const std::optional<tooling::TopicSchedule>& schedule) {
   boost::json::array partitions;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const auto& partition = topic.partitions[i];
@@ -50,13 +50,13 @@ void show_json(const client::TopicMetadata& topic, const Settings& configs,
                            {"id", topic.id.to_string()},
                            {"internal", topic.is_internal},
                            {"partitions", std::move(partitions)},
-                           {"settings", configs ? boost::json::value(settings_json(*configs)) : nullptr}};
-  if (schedule) json["schedule"] = schedule_json(*schedule);
+                           {"settings", configs ? boost::json::value(tooling::settings_json(*configs)) : nullptr}};
+  if (schedule) json["schedule"] = tooling::schedule_json(*schedule);
   print_json(json);
 }
 
 void show(const client::TopicMetadata& topic, const Settings& configs, const std::vector<PartitionOffsets>& offsets,
-          const std::optional<TopicSchedule>& schedule, bool with_all_settings) {
+          const std::optional<tooling::TopicSchedule>& schedule, bool with_all_settings) {
   print(fmt::format("Topic {}\n  id        {}\n", topic.name, topic.id.to_string()));
   if (schedule) print(fmt::format("  target    {}\n", schedule->target.empty() ? "?" : printable(schedule->target)));
   if (!configs) {
@@ -65,19 +65,20 @@ void show(const client::TopicMetadata& topic, const Settings& configs, const std
     std::string overrides;
     for (const auto& entry : *configs) {
       if (entry.source != client::ConfigEntry::Source::topic) continue;
-      overrides += fmt::format("{}{}={}", overrides.empty() ? "" : ", ", entry.name, printable(value_of(entry)));
+      overrides +=
+          fmt::format("{}{}={}", overrides.empty() ? "" : ", ", entry.name, printable(tooling::value_of(entry)));
     }
     print(fmt::format("  settings  {}\n", overrides.empty() ? "defaults (--all lists them)" : overrides));
   }
   print("\n");
-  using enum Table::Align;
-  Table table({{"PARTITION", right},
-               {"LEADER", right},
-               {"REPLICAS"},
-               {"IN SYNC"},
-               {"START", right},
-               {"END", right},
-               {"OFFSETS", right}});
+  using enum tooling::Table::Align;
+  tooling::Table table({{"PARTITION", right},
+                        {"LEADER", right},
+                        {"REPLICAS"},
+                        {"IN SYNC"},
+                        {"START", right},
+                        {"END", right},
+                        {"OFFSETS", right}});
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const auto& partition = topic.partitions[i];
     const auto& range = offsets[i];
@@ -87,12 +88,12 @@ void show(const client::TopicMetadata& topic, const Settings& configs, const std
                range.start < 0 || range.end < 0 ? "?" : format_count(range.end - range.start)});
   }
   print(table.to_string());
-  if (schedule) print("\n" + schedule_text(*schedule));
+  if (schedule) print("\n" + tooling::schedule_text(*schedule));
   if (!with_all_settings || !configs) return;
   print("\n");
-  Table settings({{"SETTING"}, {"VALUE"}, {"FROM"}});
+  tooling::Table settings({{"SETTING"}, {"VALUE"}, {"FROM"}});
   for (const auto& entry : *configs)
-    settings.add({entry.name, value_of(entry), std::string(source_name(entry.source))});
+    settings.add({entry.name, tooling::value_of(entry), std::string(tooling::source_name(entry.source))});
   print(settings.to_string());
 }
 
@@ -127,7 +128,7 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
       auto& target = offsets[static_cast<size_t>(entry.partition.partition)];
       (queries[i].timestamp == client::earliest_offset ? target.start : target.end) = entry.offset;
     }
-    const auto schedule = co_await describe_schedule(cluster, topic, configs ? &*configs : nullptr);
+    const auto schedule = co_await tooling::describe_schedule(cluster, topic, configs ? &*configs : nullptr);
     if (context.is_json) {
       show_json(topic, configs, offsets, schedule);
     } else {

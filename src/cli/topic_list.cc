@@ -7,8 +7,8 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "protocol/topic_name.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -40,7 +40,8 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
     print("No topics found: there are none, or this user is not authorized to describe them.\n");
     co_return ExitCode::ok;
   }
-  Table table({{"TOPIC"}, {"PARTITIONS", Table::Align::right}, {"REPLICAS", Table::Align::right}, {"STATE"}});
+  tooling::Table table(
+      {{"TOPIC"}, {"PARTITIONS", tooling::Table::Align::right}, {"REPLICAS", tooling::Table::Align::right}, {"STATE"}});
   for (const auto& topic : topics) {
     const auto leaderless = std::ranges::count_if(topic.partitions, [](const auto& p) { return p.leader_id < 0; });
     const auto under_replicated = std::ranges::count_if(

@@ -6,9 +6,9 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/transactions.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 

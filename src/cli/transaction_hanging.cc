@@ -10,9 +10,9 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "cli/units.h"
 #include "client/admin/transactions.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -59,8 +59,9 @@ task<ExitCode> find_hanging(const Context& context, int64_t older_than_ms, clien
     print("No hanging transactions.\n");
     co_return ExitCode::ok;
   }
-  using enum Table::Align;
-  Table table({{"TOPIC"}, {"PARTITION", right}, {"START OFFSET", right}, {"LAST RECORD"}, {"PRODUCER ID", right}});
+  using enum tooling::Table::Align;
+  tooling::Table table(
+      {{"TOPIC"}, {"PARTITION", right}, {"START OFFSET", right}, {"LAST RECORD"}, {"PRODUCER ID", right}});
   for (const OpenTransaction& txn : hanging)
     table.add({txn.partition.topic, std::to_string(txn.partition.partition), std::to_string(txn.start_offset),
                format_timestamp(txn.last_timestamp_ms), std::to_string(txn.producer_id)});

@@ -4,8 +4,8 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "client/admin/transactions.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -30,8 +30,8 @@ static task<ExitCode> list_transactions(const Context& context, bool only_open, 
     print(only_open ? "No open transactions.\n" : "No producer has used a transactional.id.\n");
     co_return ExitCode::ok;
   }
-  using enum Table::Align;
-  Table table({{"TRANSACTIONAL ID"}, {"STATE"}, {"PRODUCER ID", right}, {"COORDINATOR", right}});
+  using enum tooling::Table::Align;
+  tooling::Table table({{"TRANSACTIONAL ID"}, {"STATE"}, {"PRODUCER ID", right}, {"COORDINATOR", right}});
   for (const auto& entry : *transactions)
     table.add({entry.id, entry.state, std::to_string(entry.producer_id), std::to_string(entry.coordinator)});
   print(table.to_string());

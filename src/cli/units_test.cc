@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/table.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 namespace {
@@ -62,14 +62,14 @@ TEST(Units, a_host_may_have_a_port) {
 }
 
 TEST(Table, columns_are_aligned_and_numbers_right_justified) {
-  Table table({{"NAME"}, {"COUNT", Table::Align::right}});
+  tooling::Table table({{"NAME"}, {"COUNT", tooling::Table::Align::right}});
   table.add({"a", "5"});
   table.add({"größer", "1,000"});
   EXPECT_EQ(table.to_string(), "NAME    COUNT\na           5\ngrößer  1,000\n");
 }
 
 TEST(Table, control_characters_in_cells_are_escaped) {
-  Table table({{"NAME"}});
+  tooling::Table table({{"NAME"}});
   table.add({"a\x1b[2Jb\n"});
   EXPECT_EQ(table.to_string(), "NAME\na\\x1b[2Jb\\n\n");
 }

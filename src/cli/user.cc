@@ -11,8 +11,8 @@
 #include "cli/commands.h"
 #include "cli/context.h"
 #include "cli/session.h"
-#include "cli/table.h"
 #include "client/admin/scram_users.h"
+#include "tooling/table.h"
 
 namespace moldau::cli {
 
@@ -53,7 +53,7 @@ std::string read_password() {
 task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {
   const auto users = co_await client::scram_users(cluster);
   if (!users) co_return fail_with(context, users.error());
-  Table table({{"USER"}, {"MECHANISMS"}});
+  tooling::Table table({{"USER"}, {"MECHANISMS"}});
   for (const auto& [user, logins] : *users) {
     boost::json::array names;
     std::string text;

@@ -1,5 +1,5 @@
-// moldau_node: `moldau server` with its console, but without the other commands. Test suites use it in sanitizer
-// builds, which then need not compile those and the JSON code of every message.
+// moldau_node: `moldau server` and its console, without the other subcommands. Test suites use it in sanitizer builds
+// to avoid compiling those subcommands and the JSON converters of all messages.
 #include <fmt/format.h>
 
 #include "cli/commands.h"

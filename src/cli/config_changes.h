@@ -1,0 +1,18 @@
+// Parses topic, group and broker config changes from the command line.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/context.h"
+#include "client/admin/topics.h"
+
+namespace moldau::cli {
+
+// Parses the arguments of --set (key=value) and --unset (key). Prints an error and returns null if one is invalid.
+[[nodiscard]] std::optional<std::vector<client::ConfigChange>> config_changes(const Context& context,
+                                                                              const std::vector<std::string>& set,
+                                                                              const std::vector<std::string>& unset);
+
+}  // namespace moldau::cli

@@ -1,0 +1,104 @@
+#include <boost/json/array.hpp>
+#include <ranges>
+
+#include "client/admin/configs.h"
+#include "client/admin/log_directories.h"
+#include "client/admin/nodes.h"
+#include "console/api/handlers.h"
+#include "doctor/examination.h"
+#include "doctor/rebalances.h"
+#include "tooling/doctor_report.h"
+#include "tooling/settings.h"
+
+namespace moldau::console {
+
+namespace {
+
+// The doctor collects state twice, so the observation interval is the minimum response time.
+constexpr doctor::ExaminationOptions examination_options{
+    .observation_ms = 2'000, .sample_max_bytes = 8 << 20, .sample_max_ms = 4'000};
+
+task<boost::json::array> directories_of(client::Cluster& cluster, int32_t broker) {
+  boost::json::array json;
+  const auto directories = co_await client::log_directories_of(cluster, broker);
+  if (!directories) co_return json;
+  for (const auto& directory : *directories) {
+    int64_t size_bytes = 0;
+    for (const auto& replica : directory.replicas) size_bytes += replica.size_bytes;
+    json.push_back(boost::json::object{{"path", directory.path},
+                                       {"offline", directory.error != protocol::ErrorCode::none},
+                                       {"size_bytes", size_bytes},
+                                       {"total_bytes", number_or_null(directory.total_bytes)},
+                                       {"usable_bytes", number_or_null(directory.usable_bytes)}});
+  }
+  co_return json;
+}
+
+std::string_view cause_name(doctor::RebalanceCause cause) {
+  using enum doctor::RebalanceCause;
+  switch (cause) {
+    case joined:
+      return "joined";
+    case left:
+      return "left";
+    case rejoined:
+      return "came back";
+    case poll_timeout:
+      return "poll timeout";
+    case unchanged:
+      return "unchanged";
+  }
+  MOLDAU_UNREACHABLE("unknown rebalance cause");
+}
+
+boost::json::object rebalances_json(const doctor::ClusterSnapshot& snapshot) {
+  boost::json::object by_group;
+  for (const auto& [id, group] : snapshot.groups) {
+    boost::json::array list;
+    for (const doctor::Rebalance& rebalance : doctor::rebalances_of(group))
+      list.push_back(boost::json::object{{"time", rebalance.time_ms},
+                                         {"cause", cause_name(rebalance.cause)},
+                                         {"client", rebalance.member.client_id},
+                                         {"host", rebalance.member.host}});
+    if (!list.empty()) by_group[id] = std::move(list);
+  }
+  return by_group;
+}
+
+}  // namespace
+
+task<ApiResult> show_cluster(client::Cluster& cluster, const ApiRequest&) {
+  MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
+  const auto quorum = co_await client::describe_quorum(cluster);  // requires a cluster ACL
+  boost::json::array brokers;
+  for (const client::BrokerDescription& broker : description.brokers)
+    brokers.push_back(boost::json::object{
+        {"broker", broker.id},
+        {"host", broker.host},
+        {"port", broker.port},
+        {"rack", broker.rack ? boost::json::value(*broker.rack) : nullptr},
+        {"fenced", broker.is_fenced},
+        {"directories", broker.is_fenced ? boost::json::array() : co_await directories_of(cluster, broker.id)}});
+  co_return boost::json::value(boost::json::object{{"cluster", description.id},
+                                                   {"controller", quorum ? number_or_null(quorum->leader_id) : nullptr},
+                                                   {"brokers", std::move(brokers)}});
+}
+
+task<ApiResult> show_broker_settings(client::Cluster& cluster, const ApiRequest& request) {
+  int32_t id = -1;
+  const std::string& text = request.path[1];
+  if (std::from_chars(text.data(), text.data() + text.size(), id).ec != std::errc())
+    co_return fail(bad_request("the broker id must be a number"));
+  MOLDAU_CO_TRY(const auto entries, co_await client::describe_broker_configs(cluster, id, std::nullopt));
+  co_return boost::json::value(
+      boost::json::object{{"broker", id}, {"settings", tooling::settings_json(std::views::values(entries))}});
+}
+
+task<ApiResult> examine(client::Cluster& cluster, const ApiRequest&) {
+  MOLDAU_CO_TRY(const auto snapshot, co_await doctor::examine(cluster, examination_options));
+  boost::json::object json = tooling::doctor_json(snapshot, doctor::diagnose(snapshot));
+  json["rebalances"] = rebalances_json(snapshot);
+  co_return boost::json::value(std::move(json));
+}
+
+}  // namespace moldau::console

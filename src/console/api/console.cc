@@ -1,0 +1,246 @@
+#include "console/api/console.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <set>
+#include <thread>
+
+#include "base/readable.h"
+#include "base/version.h"
+#include "console/api/access.h"
+#include "console/api/handlers.h"
+#include "console/api/page_files.h"
+#include "console/api/request_budget.h"
+#include "console/api/sessions.h"
+#include "runtime/real/environment.h"
+#include "security/tls/context.h"
+
+namespace moldau::console {
+
+using client::Error;
+using http::HttpRequest;
+using http::HttpResponse;
+
+namespace {
+
+constexpr int64_t client_timeout_ms = 8'000;
+constexpr size_t login_max_bytes = 16 << 10;
+constexpr size_t json_expansion =
+    32;  // once parsed, the two bytes `0,` take 24 bytes on the parser stack and 24 in the array
+
+HttpResponse json_response(int status, const boost::json::value& body) {
+  return {.status = status, .content_type = "application/json", .body = to_utf8(boost::json::serialize(body))};
+}
+
+HttpResponse error_response(int status, std::string_view message, std::string_view advice = {}) {
+  return json_response(status, boost::json::object{{"error", message}, {"advice", advice}});
+}
+
+HttpResponse error_response(const Error& error) {
+  const auto status = [&] {
+    if (error.kind == Error::Kind::invalid) return 400;
+    if (error.kind != Error::Kind::server) return 502;
+    if (error.code == protocol::ErrorCode::unknown_topic_or_partition ||
+        error.code == protocol::ErrorCode::group_id_not_found)
+      return 404;
+    return 409;
+  }();
+  return error_response(status, error.message, error.advice);
+}
+
+HttpResponse page_response(std::string_view path) {
+  const PageFile* file = find_page_file(path);
+  if (file == nullptr) return {.status = 404, .body = "Page not found.\n"};
+  return {.content_type = std::string(file->content_type),
+          .body = std::string(file->gzipped),
+          .headers = {{"Content-Encoding", "gzip"}}};
+}
+
+client_result<> parse_body(std::string_view text, ApiRequest& api_request) {
+  if (text.empty()) return {};
+  boost::system::error_code error;
+  boost::json::value body = boost::json::parse(text, error);
+  if (error || !body.is_object()) return fail(bad_request("the body is not a JSON object"));
+  api_request.body = std::move(body.get_object());
+  return {};
+}
+
+// Returns the bootstrap address that CLI commands should use from the browser's host.
+std::string bootstrap_for(const HttpRequest& request, const Access& access) {
+  return (request.is_local() ? access.address : runtime::Address{request.host, access.address.port}).to_string();
+}
+
+class Console final : public http::PageHandler {
+ public:
+  Console(server::Node& node, const metadata::LoadedConfig& config) : node_(node), config_(config) {}
+
+  ~Console() override {
+    if (!thread_.joinable()) return;
+    shard().post([this] {
+      is_stopping_ = true;
+      for (client::Cluster* cluster : active_clients_) cluster->cancel();
+      stopping_.notify_all();
+    });
+    thread_.join();
+  }
+
+  void handle(HttpRequest request, ResponseCallback callback) override {
+    if (!request.is_for_api())
+      return callback(request.is_read_only() ? page_response(request.path())
+                                             : HttpResponse{.status = 405, .body = "Method not allowed.\n"});
+    if (!node_.is_ready()) return callback(error_response(503, "the node is not ready: " + node_.not_ready_reason()));
+    const auto listeners = node_.listeners();
+    auto access = decide_access(*listeners, request);
+    if (!access) return callback(error_response(403, access.error().message, access.error().advice));
+    if (const auto& certificates = listeners->certificates[access->listener])
+      access->tls = certificates->make_client_context();
+    if (!thread_.joinable()) {
+      environment_ = runtime::make_real_environment({.io_threads = 2});
+      thread_ = std::thread([this] { environment_->run([this] { return run_until_stopped(); }); });
+    }
+    shard().post(
+        [this, request = std::move(request), access = *std::move(access), callback = std::move(callback)]() mutable {
+          requests_.spawn(serve(std::move(request), std::move(access), std::move(callback)));
+        });
+  }
+
+ private:
+  // --- on the console's own thread ---
+
+  [[nodiscard]] runtime::Shard& shard() { return *environment_->shards().front(); }
+
+  task<void> run_until_stopped() {
+    while (!is_stopping_) co_await stopping_.wait();
+    co_await requests_.join();
+  }
+
+  task<void> serve(HttpRequest request, Access access, ResponseCallback callback) {
+    if (is_stopping_) co_return;
+    callback(co_await respond(request, access));
+  }
+
+  task<HttpResponse> respond(const HttpRequest& request, const Access& access) {
+    ApiRequest api_request = *parse_api_request(request.method, request.target);
+    api_request.cancelled = request.canceled;
+    const bool needs_login = !access.mechanisms.empty();
+    const std::string resource = api_request.path.empty() ? "" : api_request.path.front();
+    const int64_t now_ms = environment_->uptime_ms();
+    if (resource == "login" && api_request.method == "POST") {
+      if (request.body.size() > login_max_bytes) co_return error_response(413, "the username or password is too long");
+      if (const auto parsed = parse_body(request.body, api_request); !parsed) co_return error_response(parsed.error());
+      co_return co_await log_in(access, api_request, now_ms);
+    }
+    if (resource == "login" && api_request.method == "DELETE") {
+      sessions_.end(request.cookie);
+      co_return json_response(200, boost::json::object{});
+    }
+    const Session* session = needs_login ? sessions_.find(request.cookie, now_ms) : nullptr;
+    if (resource == "session")
+      co_return json_response(
+          200, boost::json::object{
+                   {"version", program_version},
+                   {"needs_login", needs_login},
+                   {"read_only", access.is_read_only},
+                   {"bootstrap", bootstrap_for(request, access)},
+                   {"user", session == nullptr ? boost::json::value(nullptr) : boost::json::value(session->user)}});
+    if (needs_login && session == nullptr) co_return error_response(401, "login required");
+    if (access.is_read_only && !request.is_read_only())
+      co_return error_response(403, "the console is read-only",
+                               "Use the command line, or see moldau.console.access and moldau.console.remote.access");
+    const std::shared_ptr<client::Credentials> credentials = session == nullptr ? nullptr : session->credentials;
+    auto handle = co_await execute(access, credentials, api_request, request.body, default_response_max_bytes);
+    // A very large batch needs the whole budget.
+    if (!handle && handle.error().code == protocol::ErrorCode::message_too_large && request.is_read_only())
+      handle = co_await execute(access, credentials, api_request, request.body,
+                                RequestBudget::total_bytes - decoded_records_bytes);
+    co_return handle ? *std::move(handle) : error_response(handle.error());
+  }
+
+  task<client_result<HttpResponse>> execute(const Access& access, std::shared_ptr<client::Credentials> credentials,
+                                            ApiRequest api_request, std::string_view body, size_t response_max_bytes) {
+    client::Security security{.tls = access.tls, .credentials = std::move(credentials)};
+    client::Cluster cluster(*environment_,
+                            {.bootstrap = {access.address},
+                             .connection = {.client_id = "moldau-console",
+                                            .connect_timeout_ms = client_timeout_ms,
+                                            .request_timeout_ms = client_timeout_ms,
+                                            .response_max_bytes = static_cast<uint32_t>(response_max_bytes),
+                                            .security = std::make_shared<const client::Security>(std::move(security))},
+                             .retry_timeout_ms = client_timeout_ms,
+                             .groups_max_bytes = node_.memory_limit_bytes() / 16});
+    if (is_stopping_) cluster.cancel();
+    active_clients_.insert(&cluster);
+    auto handle = co_await run_handler(cluster, std::move(api_request), body);
+    active_clients_.erase(&cluster);
+    co_await cluster.close();
+    co_return handle;
+  }
+
+  task<client_result<HttpResponse>> run_handler(client::Cluster& cluster, ApiRequest api_request,
+                                                std::string_view body) {
+    const Route* route = find_route(api_request);
+    if (route == nullptr) co_return fail(bad_request("unknown API endpoint"));
+    if (route->wait != nullptr) co_await route->wait(cluster, api_request);
+    const size_t extra_bytes =
+        cluster.options().connection.response_max_bytes - default_response_max_bytes + json_expansion * body.size();
+    const auto reservation =
+        co_await budget_.reserve(std::min(route->memory_bytes + extra_bytes, RequestBudget::total_bytes));
+    // Writes are applied regardless, because the client may only have half-closed the connection.
+    if (api_request.method == "GET" && api_request.cancelled.stop_requested())
+      co_return fail(bad_request("the client has closed the connection"));
+    MOLDAU_CO_CHECK(parse_body(body, api_request));
+    MOLDAU_CO_TRY(const auto outcome, co_await route->handler(cluster, api_request));
+    co_return json_response(200, outcome);
+  }
+
+  // Tries each mechanism, because a user may have credentials for only some of them.
+  task<HttpResponse> log_in(const Access& access, const ApiRequest& api_request, int64_t now_ms) {
+    const std::string user = api_request.body_string("user").value_or("");
+    const std::string password = api_request.body_string("password").value_or("");
+    Error last_error = bad_request("this node does not require a login");
+    const ApiRequest probe{.method = "GET", .path = {"cluster"}};  // requires no ACL
+    for (const std::string& mechanism : access.mechanisms) {
+      const std::string module = mechanism == "PLAIN" ? "PlainLoginModule" : "ScramLoginModule";
+      auto credentials = client::make_credentials(
+          mechanism, {.name = module, .options = {{"username", user}, {"password", password}}});
+      if (!credentials) {
+        last_error = bad_request(credentials.error());
+        continue;
+      }
+      const auto shared = std::make_shared<client::Credentials>(*std::move(credentials));
+      const auto outcome = co_await execute(access, shared, probe, {}, default_response_max_bytes);
+      if (outcome) {
+        const std::string secret = sessions_.begin({.user = user, .credentials = shared, .last_used_ms = now_ms});
+        HttpResponse handle = json_response(200, boost::json::object{{"user", user}});
+        handle.headers = {{"Set-Cookie", fmt::format("moldau={}; Path=/; HttpOnly; SameSite=Strict", secret)}};
+        co_return handle;
+      }
+      last_error = outcome.error();
+    }
+    if (last_error.code == protocol::ErrorCode::sasl_authentication_failed)
+      co_return error_response(401, "invalid username or password");
+    co_return error_response(401, last_error.message, last_error.advice);
+  }
+
+  server::Node& node_;
+  metadata::LoadedConfig config_;
+  std::unique_ptr<runtime::RealEnvironment> environment_;
+  std::thread thread_;
+  // Accessed only on the console thread:
+  bool is_stopping_ = false;
+  runtime::Signal stopping_;
+  runtime::Scope requests_;
+  std::set<client::Cluster*> active_clients_;
+  Sessions sessions_;
+  RequestBudget budget_;
+};
+
+}  // namespace
+
+std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config) {
+  return std::make_unique<Console>(node, config);
+}
+
+}  // namespace moldau::console

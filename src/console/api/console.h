@@ -1,0 +1,17 @@
+// The console is a node's web UI and its API. It runs on its own thread as a Kafka client of the node, so users can see
+// and change only what the listener authorizes.
+//
+// access.h decides who may use it, and request_budget.h bounds its memory. The HTTP server rejects cross-site requests.
+#pragma once
+
+#include <memory>
+
+#include "http/page_handler.h"
+#include "server/node.h"
+
+namespace moldau::console {
+
+// `node` must outlive the console. The thread starts on the first API request.
+[[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config);
+
+}  // namespace moldau::console

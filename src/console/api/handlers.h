@@ -1,0 +1,50 @@
+// Console API handlers, one per route. Each call gets its own cluster client, with the credentials of the logged-in
+// user.
+#pragma once
+
+#include "console/api/api_request.h"
+
+namespace moldau::console {
+
+// Limit on one broker response, included in a route's reservation. Fits a 10 MiB batch, a common max.message.bytes.
+inline constexpr size_t default_response_max_bytes = 12 << 20;
+// Memory for one poll's records (client::for_preview) and for the records in the API response.
+inline constexpr size_t decoded_records_bytes = 8 << 20;
+
+struct Route {
+  std::string_view method;
+  std::vector<std::string_view> path;  // "*" matches any one segment
+  task<ApiResult> (*handler)(client::Cluster&, const ApiRequest&);
+  size_t memory_bytes;  // reserved for the handler and its response
+  // Optional long-poll step. Runs before memory is reserved because it can take a long time.
+  task<void> (*wait)(client::Cluster&, const ApiRequest&) = nullptr;
+};
+
+// Returns null if no route matches the path and method.
+[[nodiscard]] const Route* find_route(const ApiRequest& request);
+
+[[nodiscard]] task<ApiResult> show_cluster(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_broker_settings(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> examine(client::Cluster& cluster, const ApiRequest& request);
+
+[[nodiscard]] task<ApiResult> list_topics(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> create_topic(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_topic(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> alter_topic(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> delete_topic(client::Cluster& cluster, const ApiRequest& request);
+
+[[nodiscard]] task<void> wait_for_records(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> produce_record(client::Cluster& cluster, const ApiRequest& request);
+
+[[nodiscard]] task<ApiResult> list_dead_letters(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> resend_topic_dead_letters(client::Cluster& cluster, const ApiRequest& request);
+
+[[nodiscard]] task<ApiResult> list_groups(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_group(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> reset_group_offsets(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> show_group_settings(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> alter_group(client::Cluster& cluster, const ApiRequest& request);
+[[nodiscard]] task<ApiResult> delete_group(client::Cluster& cluster, const ApiRequest& request);
+
+}  // namespace moldau::console

@@ -1,0 +1,464 @@
+// Reads and produces records. A request reads forward from given offsets, or backward from the end. The response
+// includes the offsets for the next request, so that the UI can tail a topic or search all of it. Each request is
+// bounded in bytes and time.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/array.hpp>
+#include <charconv>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/readable.h"
+#include "client/fetcher.h"
+#include "client/offsets.h"
+#include "client/producer.h"
+#include "console/api/handlers.h"
+#include "tooling/partition_list.h"
+#include "tooling/record_format.h"
+
+namespace moldau::console {
+
+namespace {
+
+using client::FetchedRecord;
+using client::TopicPartition;
+
+constexpr int64_t max_read_time_us = 3'000'000;
+constexpr int64_t max_searched_bytes = 32 << 20;  // key and value bytes searched per read
+constexpr size_t max_result_bytes = 2 << 20;      // memory for records; at least one is always returned
+constexpr size_t preview_headers = 100;           // ten times as many for a full record
+constexpr int64_t follow_interval_ms = 200;
+constexpr size_t preview_bytes = 8 * 1024;  // per key or value, unless the full record is requested
+constexpr int64_t max_step = 20'000;        // records per partition in one backward step
+
+// Offsets by partition, encoded as "0:120,2:7" in requests and responses.
+using Positions = std::map<int32_t, int64_t>;
+
+std::optional<Positions> parse_positions(std::string_view text) {
+  Positions positions;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find(','), text.size());
+    const std::string_view entry = text.substr(0, end);
+    const size_t colon = entry.find(':');
+    int32_t partition = -1;
+    int64_t offset = -1;
+    if (colon == std::string_view::npos ||
+        std::from_chars(entry.data(), entry.data() + colon, partition).ptr != entry.data() + colon ||
+        std::from_chars(entry.data() + colon + 1, entry.data() + entry.size(), offset).ptr !=
+            entry.data() + entry.size() ||
+        partition < 0 || offset < 0)
+      return std::nullopt;
+    positions[partition] = offset;
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return positions;
+}
+
+std::string positions_text(const Positions& positions) {
+  std::string text;
+  for (const auto& [partition, offset] : positions)
+    text += fmt::format("{}{}:{}", text.empty() ? "" : ",", partition, offset);
+  return text;
+}
+
+// A record filter. A record must contain every non-empty field.
+struct Filter {
+  std::string_view key;
+  std::string_view value;
+  std::string_view header;  // a name, or NAME=VALUE
+
+  [[nodiscard]] bool matches(const FetchedRecord& record) const {
+    const auto has = [](const std::optional<Bytes>& bytes, std::string_view part) {
+      return part.empty() || (bytes && as_text(*bytes).contains(part));
+    };
+    const auto matches_header = [&](const auto& entry) {
+      const size_t equals = header.find('=');
+      return entry.first == header.substr(0, equals) &&
+             (equals == std::string_view::npos || has(entry.second, header.substr(equals + 1)));
+    };
+    return has(record.key, key) && has(record.value, value) &&
+           (header.empty() || std::ranges::any_of(record.headers, matches_header));
+  }
+};
+
+// Returns up to `size` leading bytes without splitting a UTF-8 character.
+Bytes utf8_prefix(ByteView bytes, size_t size) {
+  for (size_t trimmed = 0; trimmed <= std::min<size_t>(3, size); ++trimmed)
+    if (is_utf8(as_text(bytes.first(size - trimmed)))) return to_bytes(bytes.first(size - trimmed));
+  return to_bytes(bytes.first(size));
+}
+
+// Returns the number of bytes added.
+size_t put_part(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes,
+                size_t omitted_bytes, bool is_full_record) {
+  const size_t max_bytes = is_full_record ? SIZE_MAX : preview_bytes;
+  const size_t shown = bytes ? std::min(bytes->size(), max_bytes) : 0;
+  if (bytes && shown < bytes->size() + omitted_bytes)
+    tooling::put_bytes(json, name, utf8_prefix(*bytes, shown));
+  else
+    tooling::put_bytes(json, name, bytes);
+  json[fmt::format("{}_size", name)] = bytes ? boost::json::value(bytes->size() + omitted_bytes) : nullptr;
+  return shown;
+}
+
+// Adds the result's estimated size to `memory_bytes`.
+boost::json::object record_json(int32_t partition, const FetchedRecord& record, bool is_full_record,
+                                size_t& memory_bytes) {
+  constexpr size_t object_bytes = 512;
+  boost::json::object json{
+      {"partition", partition}, {"offset", record.offset}, {"timestamp", number_or_null(record.timestamp_ms)}};
+  memory_bytes += object_bytes + put_part(json, "key", record.key, record.omitted_key_bytes, is_full_record);
+  memory_bytes += put_part(json, "value", record.value, record.omitted_value_bytes, is_full_record);
+  boost::json::array headers;
+  for (const auto& [name, value] : record.headers) {
+    if (headers.size() == preview_headers * (is_full_record ? 10 : 1)) break;
+    const std::string shown = printable(std::string_view(name).substr(0, preview_bytes));
+    boost::json::object header{{"name", shown}};
+    memory_bytes += object_bytes + shown.size() + put_part(header, "value", value, 0, is_full_record);
+    headers.push_back(std::move(header));
+  }
+  json["headers"] = std::move(headers);
+  json["header_count"] = record.headers.size() + record.omitted_headers;
+  return json;
+}
+
+struct Range {
+  int64_t next = 0;
+  int64_t end = 0;         // exclusive
+  int64_t scanned = 0;     // records scanned
+  size_t match_count = 0;  // records that matched the filter
+  int64_t time_ms = -1;    // largest timestamp among the matches
+  // If matches were dropped from the response, the offset at which the next request must resume.
+  std::optional<int64_t> resume;
+};
+using Ranges = std::map<int32_t, Range>;
+
+struct Match {
+  int32_t partition = -1;
+  int64_t offset = -1;
+  int64_t time_ms = -1;        // adjusted to be monotonic within the partition
+  int64_t scanned_before = 0;  // records scanned earlier in this partition
+  size_t memory_bytes = 0;
+  boost::json::object json;
+
+  [[nodiscard]] auto order() const { return std::tuple(time_ms, partition, offset); }
+};
+
+class RecordScanner {
+ public:
+  RecordScanner(client::Cluster& cluster, const ApiRequest& request)
+      : cluster_(cluster),
+        cancelled_(request.cancelled),
+        topic_(request.path[1]),
+        filter_{.key = request.query_parameter("key"),
+                .value = request.query_parameter("value"),
+                .header = request.query_parameter("header")},
+        isolation_(request.query_parameter("committed") == "1" ? client::Isolation::read_committed
+                                                               : client::Isolation::read_uncommitted),
+        is_full_record_(request.query_parameter("whole") == "1"),
+        limit_(static_cast<size_t>(request.number("limit", 50, 1, 1000))),
+        deadline_us_(runtime::Shard::current().now_us() + max_read_time_us) {}
+
+  task<ApiResult> forward(Positions from);
+  task<ApiResult> backward(Positions before);
+  task<client_result<Positions>> find(int64_t timestamp, const std::string& partitions);
+
+ private:
+  // Reads into `matches_` until no range can contribute more, or the byte or time limit is reached. Returns false if a
+  // limit was reached.
+  task<client_result<bool>> read(Ranges& ranges);
+  // Returns whether the range may contribute more records.
+  bool visit(Ranges& ranges, int32_t partition, const FetchedRecord& record);
+  // Sorts `matches_` in read order, drops those that do not fit in the response, and sets their ranges' resume offsets.
+  void trim(Ranges& ranges);
+  // Moves `matches_` into the response.
+  void accept(Ranges& ranges);
+  [[nodiscard]] bool is_out_of_time() const { return runtime::Shard::current().read_clock_us() >= deadline_us_; }
+  [[nodiscard]] boost::json::object take_json();
+
+  client::Cluster& cluster_;
+  std::stop_token cancelled_;
+  std::string topic_;
+  Filter filter_;
+  client::Isolation isolation_;
+  bool is_full_record_;
+  size_t limit_;
+  int64_t deadline_us_;
+  bool is_forward_ = true;
+  std::vector<Match> matches_;  // from the current read()
+  size_t match_bytes_ = 0;
+  std::optional<Match> first_dropped_;  // sort key only; no later match may be returned
+  boost::json::array records_;          // response records
+  size_t response_bytes_ = 0;
+  int64_t scanned_ = 0;
+  int64_t bytes_ = 0;
+};
+
+boost::json::object RecordScanner::take_json() {
+  boost::json::object json{{"scanned", scanned_}};
+  json["records"] = std::move(records_);
+  return json;
+}
+
+task<client_result<bool>> RecordScanner::read(Ranges& ranges) {
+  const auto share = (4 << 20) / static_cast<int32_t>(std::max<size_t>(1, ranges.size()));
+  client::Fetcher fetcher(cluster_, client::for_preview({.isolation = isolation_,
+                                                         .partition_max_bytes = std::clamp(share, 16 << 10, 1 << 20)}));
+  for (const auto& [partition, range] : ranges)
+    if (range.next < range.end) fetcher.assign({topic_, partition}, range.next);
+  bytes_ = 0;
+  // Always poll at least once, so that every request makes progress.
+  for (bool is_first = true; !fetcher.positions().empty(); is_first = false) {
+    if (cancelled_.stop_requested()) co_return fail(bad_request("the client has closed the connection"));
+    if (!is_first && (bytes_ >= max_searched_bytes || is_out_of_time())) co_return false;
+    MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(100));
+    for (const client::FetchedPartition& entry : fetched) {
+      Range& range = ranges.at(entry.partition.partition);
+      // The records may have been deleted since the range was chosen.
+      const bool is_deleted = entry.error && entry.error->code == protocol::ErrorCode::offset_out_of_range;
+      if (entry.error && !is_deleted) co_return fail(client::Error(*entry.error));
+      const auto unread = std::ranges::find_if(entry.records, [&](const FetchedRecord& record) {
+        return !visit(ranges, entry.partition.partition, record);
+      });
+      const bool has_enough = unread != entry.records.end();
+      range.next = is_deleted ? range.end : std::min(has_enough ? unread->offset : entry.next_offset, range.end);
+      if (has_enough || range.next == range.end || (is_forward_ && range.match_count >= limit_))
+        fetcher.unassign(entry.partition);
+    }
+  }
+  co_return true;
+}
+
+bool RecordScanner::visit(Ranges& ranges, int32_t partition, const FetchedRecord& record) {
+  Range& range = ranges.at(partition);
+  if (record.offset >= range.end || (is_forward_ && (range.resume || range.match_count >= limit_))) return false;
+  bytes_ += static_cast<int64_t>(record.key_bytes() + record.value_bytes());
+  if (filter_.matches(record)) {
+    range.time_ms = std::max(range.time_ms, record.timestamp_ms);
+    Match entry{
+        .partition = partition, .offset = record.offset, .time_ms = range.time_ms, .scanned_before = range.scanned};
+    entry.json = record_json(partition, record, is_full_record_, entry.memory_bytes);
+    match_bytes_ += entry.memory_bytes;
+    matches_.push_back(std::move(entry));
+    ++range.match_count;
+  }
+  ++range.scanned;
+  if (match_bytes_ > 2 * max_result_bytes) trim(ranges);
+  return true;
+}
+
+void RecordScanner::trim(Ranges& ranges) {
+  const auto precedes = [this](const Match& a, const Match& b) {
+    return is_forward_ ? a.order() < b.order() : a.order() > b.order();
+  };
+  std::ranges::sort(matches_, precedes);
+  while (matches_.size() > 1) {
+    Match& last = matches_.back();
+    const bool fits = response_bytes_ + match_bytes_ <= max_result_bytes && (!is_forward_ || matches_.size() <= limit_);
+    if (fits && (!first_dropped_ || precedes(last, *first_dropped_))) return;
+    Range& range = ranges.at(last.partition);
+    if (!is_forward_) {
+      range.resume = std::max(range.resume.value_or(0), last.offset + 1);
+    } else if (!range.resume || last.offset < *range.resume) {
+      range.resume = last.offset;
+      range.scanned = last.scanned_before;
+    }
+    match_bytes_ -= last.memory_bytes;
+    if (!first_dropped_ || precedes(last, *first_dropped_))
+      first_dropped_ = Match{.partition = last.partition, .offset = last.offset, .time_ms = last.time_ms};
+    matches_.pop_back();
+  }
+}
+
+void RecordScanner::accept(Ranges& ranges) {
+  trim(ranges);
+  if (!is_forward_) std::ranges::reverse(matches_);
+  for (Match& entry : std::exchange(matches_, {})) records_.push_back(std::move(entry.json));
+  response_bytes_ += std::exchange(match_bytes_, 0);
+  for (const auto& [partition, range] : ranges) scanned_ += range.scanned;
+}
+
+task<ApiResult> RecordScanner::forward(Positions from) {
+  MOLDAU_CO_TRY(const auto ends, co_await find(client::latest_offset, ""));
+  Ranges ranges;
+  for (const auto& [partition, offset] : from)
+    if (const auto end = ends.find(partition); end != ends.end())
+      ranges[partition] = {offset, std::max(offset, end->second)};
+  MOLDAU_CO_CHECK(co_await read(ranges));
+  accept(ranges);
+  bool is_at_end = true;
+  for (const auto& [partition, range] : ranges) {
+    from[partition] = range.resume.value_or(range.next);
+    is_at_end = is_at_end && from[partition] >= range.end;
+  }
+  boost::json::object response = take_json();
+  response["next"] = positions_text(from);
+  response["at_end"] = is_at_end;
+  co_return boost::json::value(std::move(response));
+}
+
+task<ApiResult> RecordScanner::backward(Positions before) {
+  is_forward_ = false;
+  MOLDAU_CO_TRY(const auto starts, co_await find(client::earliest_offset, ""));
+  MOLDAU_CO_TRY(const auto ends, co_await find(client::latest_offset, ""));
+  for (auto& [partition, offset] : before)
+    if (const auto end = ends.find(partition); end != ends.end()) offset = std::min(offset, end->second);
+  int64_t step = std::max<int64_t>(1, static_cast<int64_t>(limit_ / std::max<size_t>(1, before.size())));
+  bool is_at_start = false;
+  bool has_progressed = false;
+  while (!has_progressed ||
+         (records_.size() < limit_ && response_bytes_ < max_result_bytes && !first_dropped_ && !is_out_of_time())) {
+    Ranges ranges;
+    Positions reached = before;
+    for (auto& [partition, offset] : reached) {
+      const auto start = starts.find(partition);
+      if (start == starts.end() || offset <= start->second) continue;
+      ranges[partition] = {std::max(start->second, offset - step), offset};
+      offset = ranges[partition].next;
+    }
+    is_at_start = ranges.empty();
+    if (is_at_start) break;
+    MOLDAU_CO_TRY(const bool is_done, co_await read(ranges));
+    if (!is_done && step > 1) {
+      // The records are large, so only the older part of the step was read. Newer records must come first, so retry
+      // with a smaller step.
+      matches_.clear();
+      match_bytes_ = 0;
+      first_dropped_.reset();
+      step = std::max<int64_t>(1, step / 8);
+      continue;
+    }
+    accept(ranges);
+    for (const auto& [partition, range] : ranges)
+      if (range.next < range.end)
+        reached[partition] = range.end;  // leave the single record for the next page
+      else if (range.resume)
+        reached[partition] = *range.resume;
+    before = std::move(reached);
+    if (!is_done) break;
+    has_progressed = true;
+    step = std::min(step * 4, max_step);
+  }
+  boost::json::object response = take_json();
+  response["before"] = positions_text(before);
+  response["at_start"] = is_at_start;
+  co_return boost::json::value(std::move(response));
+}
+
+// Looks up offsets for all partitions, or for those in a list such as "0,2".
+task<client_result<Positions>> RecordScanner::find(int64_t timestamp, const std::string& partitions) {
+  MOLDAU_CO_TRY(const auto topic, co_await cluster_.topic(topic_, false, false));
+  const auto chosen = tooling::parse_partition_list(partitions.empty() ? "x" : "x:" + partitions);
+  if (!chosen) co_return fail(bad_request("'partitions' must have the form 0,2,5-7"));
+  std::vector<client::OffsetQuery> queries;
+  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+    const auto index = static_cast<int32_t>(i);
+    const bool is_selected = chosen->partitions.empty() || std::ranges::binary_search(chosen->partitions, index);
+    if (is_selected && topic->partitions[i].leader_id >= 0) queries.push_back({{topic_, index}, timestamp});
+  }
+  MOLDAU_CO_TRY(auto found, co_await client::find_offsets(cluster_, queries, isolation_));
+  Positions positions;
+  for (const client::FoundOffset& entry : found) {
+    if (entry.error) co_return fail(client::Error(*entry.error));
+    if (entry.offset >= 0) positions[entry.partition.partition] = entry.offset;
+  }
+  co_return positions;
+}
+
+std::optional<Bytes> bytes_field(const boost::json::object& json, const std::string& name) {
+  if (const auto* text = json.if_contains(name); text != nullptr && text->is_string())
+    return to_bytes(std::string_view(text->get_string()));
+  if (const auto* encoded = json.if_contains(name + "_base64"); encoded != nullptr && encoded->is_string())
+    return from_base64(std::string_view(encoded->get_string()));
+  return std::nullopt;
+}
+
+}  // namespace
+
+// Waits up to `wait_ms` for a record at the `next` positions. Polls ListOffsets, because a long-polling Fetch would
+// need a memory reservation.
+task<void> wait_for_records(client::Cluster& cluster, const ApiRequest& request) {
+  const auto positions = parse_positions(request.query_parameter("next"));
+  if (!positions || positions->empty()) co_return;
+  RecordScanner scanner(cluster, request);
+  runtime::Shard& shard = runtime::Shard::current();
+  const int64_t deadline_ms = shard.now_ms() + request.number("wait_ms", 0, 0, 20'000);
+  while (shard.now_ms() < deadline_ms && !request.cancelled.stop_requested()) {
+    const auto ends = co_await scanner.find(client::latest_offset, "");
+    if (!ends) co_return;  // read_records() will report the error
+    for (const auto& [partition, offset] : *positions)
+      if (const auto end = ends->find(partition); end != ends->end() && offset < end->second) co_return;
+    co_await runtime::sleep_ms(follow_interval_ms);
+  }
+}
+
+// Reads forward from the `next` positions, backward from the `before` positions, or forward from `from`, which is
+// "start", a timestamp in epoch milliseconds, or an offset ("@17"). By default, reads backward from the end.
+task<ApiResult> read_records(client::Cluster& cluster, const ApiRequest& request) {
+  RecordScanner scanner(cluster, request);
+  const std::string partitions(request.query_parameter("partitions"));
+  for (const std::string_view direction : {"next", "before"}) {
+    const std::string_view text = request.query_parameter(direction);
+    if (text.empty()) continue;
+    const auto positions = parse_positions(text);
+    if (!positions) co_return fail(bad_request(fmt::format("'{}' must have the form 0:120,1:7", direction)));
+    co_return co_await (direction == "next" ? scanner.forward(*positions) : scanner.backward(*positions));
+  }
+  const std::string_view from = request.query_parameter("from");
+  if (from.empty()) {
+    MOLDAU_CO_TRY(auto ends, co_await scanner.find(client::latest_offset, partitions));
+    const std::string next = positions_text(ends);
+    MOLDAU_CO_TRY(auto response, co_await scanner.backward(std::move(ends)));
+    response.get_object()["next"] = next;
+    co_return response;
+  }
+  MOLDAU_CO_TRY(Positions starts, co_await scanner.find(client::earliest_offset, partitions));
+  if (from != "start") {
+    int64_t number = -1;
+    const std::string_view digits = from.substr(from.starts_with('@') ? 1 : 0);
+    if (std::from_chars(digits.data(), digits.data() + digits.size(), number).ptr != digits.data() + digits.size() ||
+        number < 0)
+      co_return fail(bad_request("'from' must be start, a timestamp in milliseconds, or an offset such as @17"));
+    MOLDAU_CO_TRY(const Positions ends, co_await scanner.find(client::latest_offset, partitions));
+    Positions by_time;
+    if (!from.starts_with('@')) {
+      MOLDAU_CO_TRY(by_time, co_await scanner.find(number, partitions));
+    }
+    for (auto& [partition, offset] : starts) {
+      const auto end = ends.find(partition);
+      if (end == ends.end()) continue;
+      const auto found = by_time.find(partition);
+      const int64_t target = from.starts_with('@') ? number : found == by_time.end() ? end->second : found->second;
+      offset = std::clamp(target, offset, std::max(offset, end->second));
+    }
+  }
+  co_return co_await scanner.forward(std::move(starts));
+}
+
+task<ApiResult> produce_record(client::Cluster& cluster, const ApiRequest& request) {
+  client::OutgoingRecord record{
+      .topic = request.path[1], .key = bytes_field(request.body, "key"), .value = bytes_field(request.body, "value")};
+  if (const auto* partition = request.body.if_contains("partition"); partition != nullptr && partition->is_int64())
+    record.partition = static_cast<int32_t>(std::clamp<int64_t>(partition->get_int64(), INT32_MIN, INT32_MAX));
+  if (const auto* headers = request.body.if_contains("headers"); headers != nullptr && headers->is_array())
+    for (const auto& header : headers->get_array()) {
+      const auto* name = header.is_object() ? header.get_object().if_contains("name") : nullptr;
+      if (name == nullptr || !name->is_string()) co_return fail(bad_request("a header has no name"));
+      record.headers.emplace_back(std::string(name->get_string()), bytes_field(header.get_object(), "value"));
+    }
+  std::optional<client_result<client::Delivery>> outcome;
+  client::Producer producer(cluster, {.linger_ms = 0, .delivery_timeout_ms = 10'000, .allow_auto_create = false});
+  const auto queued =
+      co_await producer.send(std::move(record), [&outcome](const auto& delivered) { outcome = delivered; });
+  co_await producer.close();
+  if (!queued) co_return fail(client::Error(queued.error()));
+  MOLDAU_ASSERT_MSG(outcome.has_value(), "the producer closed without invoking the delivery callback");
+  if (!*outcome) co_return fail(client::Error(outcome->error()));
+  co_return boost::json::value(
+      boost::json::object{{"partition", (*outcome)->partition}, {"offset", number_or_null((*outcome)->offset)}});
+}
+
+}  // namespace moldau::console

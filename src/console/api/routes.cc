@@ -1,0 +1,49 @@
+#include <algorithm>
+#include <iterator>
+
+#include "console/api/handlers.h"
+
+namespace moldau::console {
+
+namespace {
+
+constexpr size_t small_bytes = 4 << 20;  // for one topic, broker or change
+constexpr size_t read_route_bytes = default_response_max_bytes + decoded_records_bytes;  // also for full listings
+// Adds room for the doctor's snapshot, or for a second response and the producer buffer.
+constexpr size_t large_bytes = read_route_bytes + (16 << 20);
+
+const Route routes[] = {
+    {"GET", {"cluster"}, show_cluster, small_bytes},
+    {"GET", {"brokers", "*"}, show_broker_settings, small_bytes},
+    {"GET", {"doctor"}, examine, large_bytes},
+    {"GET", {"topics"}, list_topics, read_route_bytes},
+    {"POST", {"topics"}, create_topic, small_bytes},
+    {"GET", {"topics", "*"}, show_topic, small_bytes},
+    {"PATCH", {"topics", "*"}, alter_topic, small_bytes},
+    {"DELETE", {"topics", "*"}, delete_topic, small_bytes},
+    {"GET", {"topics", "*", "records"}, read_records, read_route_bytes, wait_for_records},
+    {"POST", {"topics", "*", "records"}, produce_record, small_bytes},
+    {"GET", {"topics", "*", "dead-letters"}, list_dead_letters, read_route_bytes},
+    {"POST", {"topics", "*", "dead-letters"}, resend_topic_dead_letters, large_bytes},
+    {"GET", {"groups"}, list_groups, read_route_bytes},
+    {"GET", {"groups", "*"}, show_group, read_route_bytes},
+    {"POST", {"groups", "*"}, reset_group_offsets, read_route_bytes},
+    {"GET", {"groups", "*", "settings"}, show_group_settings, small_bytes},
+    {"PATCH", {"groups", "*"}, alter_group, small_bytes},
+    {"DELETE", {"groups", "*"}, delete_group, small_bytes},
+};
+
+}  // namespace
+
+const Route* find_route(const ApiRequest& request) {
+  const auto matches = [&request](const Route& route) {
+    return route.method == request.method &&
+           std::ranges::equal(route.path, request.path, [](std::string_view pattern, const std::string& segment) {
+             return pattern == "*" || pattern == segment;
+           });
+  };
+  const auto* const found = std::ranges::find_if(routes, matches);
+  return found == std::end(routes) ? nullptr : found;
+}
+
+}  // namespace moldau::console

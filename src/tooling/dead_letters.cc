@@ -1,0 +1,98 @@
+#include "tooling/dead_letters.h"
+
+#include <algorithm>
+
+#include "base/readable.h"
+#include "client/admin/configs.h"
+#include "client/groups/groups.h"
+
+namespace moldau::tooling {
+
+using client::client_result;
+using client::DeadLetter;
+using client::task;
+using client::TopicPartition;
+
+task<client_result<>> DeadLetterReader::begin(bool from_beginning) {
+  MOLDAU_CO_TRY(const auto topic, co_await cluster_.topic(topic_));
+  std::vector<client::OffsetQuery> queries;
+  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+    queries.push_back({{topic_, static_cast<int32_t>(i)}, client::earliest_offset});
+    queries.push_back({{topic_, static_cast<int32_t>(i)}, client::latest_offset});
+  }
+  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, queries, client::Isolation::read_committed));
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (found[i].error) co_return fail(*found[i].error);
+    (i % 2 == 0 ? positions_ : ends_)[found[i].partition] = found[i].offset;
+  }
+  if (!from_beginning) {
+    MOLDAU_CO_TRY(const auto resent,
+                  co_await client::committed_offsets(cluster_, std::string(client::resending_group)));
+    for (const client::CommittedOffset& entry : resent)
+      if (const auto it = positions_.find(entry.partition); it != positions_.end())
+        it->second = std::max(it->second, entry.offset);
+  }
+  for (const auto& [partition, offset] : positions_)
+    if (offset < ends_[partition]) fetcher_.assign(partition, offset);
+  co_return client_result<>{};
+}
+
+task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read(int64_t deadline_ms) {
+  std::vector<DeadLetter> dead_letters;
+  while (dead_letters.empty() && !fetcher_.positions().empty()) {
+    MOLDAU_CO_TRY(const auto fetched, co_await fetcher_.poll(500));
+    for (const client::FetchedPartition& entry : fetched) {
+      const int64_t end = ends_[entry.partition];
+      for (const client::FetchedRecord& record : entry.records) {
+        if (record.offset >= end) break;
+        auto dead_letter = client::read_dead_letter(entry.partition, record);
+        if (dead_letter)
+          dead_letters.push_back(*std::move(dead_letter));
+        else if (!co_await may_skip_strays())
+          co_return fail(std::move(dead_letter).error());
+      }
+      if (entry.error && !client::should_retry(*entry.error)) co_return fail(*entry.error);
+      positions_[entry.partition] = std::min(entry.next_offset, end);
+      if (entry.next_offset >= end) fetcher_.unassign(entry.partition);
+    }
+    if (cluster_.environment().uptime_ms() >= deadline_ms) break;
+  }
+  co_return dead_letters;
+}
+
+int64_t DeadLetterReader::unread() const {
+  int64_t count = 0;
+  for (const auto& [partition, offset] : positions_) count += std::max<int64_t>(ends_.at(partition) - offset, 0);
+  return count;
+}
+
+// Any producer can write to a dead-letter topic, and a stray record must not block the dead letters after it. In any
+// other topic, such a record means that the user specified the wrong topic. If the topic config cannot be read, for
+// example without DescribeConfigs permission, the topic name decides.
+task<bool> DeadLetterReader::may_skip_strays() {
+  if (!is_dead_letter_topic_) {
+    const std::string name(client::dead_letter_enable_config);
+    auto configs = co_await client::describe_topic_configs(cluster_, {topic_}, {name});
+    is_dead_letter_topic_ =
+        configs ? (*configs)[topic_][name].value == "true" : topic_.starts_with(client::default_dead_letter_prefix);
+  }
+  co_return is_dead_letter_topic_;
+}
+
+boost::json::object dead_letter_json(const DeadLetter& dead_letter) {
+  boost::json::object json{{"partition", dead_letter.topic.partition},
+                           {"offset", dead_letter.offset},
+                           {"timestamp", dead_letter.timestamp_ms},
+                           {"group", dead_letter.group},
+                           {"reason", dead_letter.reason},
+                           {"deliveries", dead_letter.deliveries},
+                           {"source",
+                            {{"topic", dead_letter.source.topic},
+                             {"partition", dead_letter.source.partition},
+                             {"offset", dead_letter.source_offset}}}};
+  if (dead_letter.record.key) json["key"] = printable(as_text(*dead_letter.record.key));
+  if (dead_letter.record.value) json["value"] = printable(as_text(*dead_letter.record.value));
+  return json;
+}
+
+}  // namespace moldau::tooling

@@ -1,0 +1,104 @@
+#include "tooling/group_lag.h"
+
+#include <algorithm>
+#include <map>
+
+#include "client/fetcher.h"
+
+namespace moldau::tooling {
+
+using client::client_result;
+using client::task;
+
+namespace {
+
+constexpr int fetch_rounds = 20;
+
+// Sets age_ms of each partition from the timestamp of the record at the committed offset.
+task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
+  // The broker returns at least one full batch regardless of the limit (KIP-74).
+  client::Fetcher fetcher(cluster, client::for_preview({.partition_max_bytes = 1, .first_record_only = true}, 0));
+  std::map<client::TopicPartition, PartitionLag*> pending;
+  for (PartitionLag& lag : lags) {
+    if (lag.records() == 0) lag.age_ms = 0;
+    if (lag.records() <= 0) continue;
+    pending[lag.partition] = &lag;
+    fetcher.assign(lag.partition, std::max(lag.committed, lag.start));
+  }
+  const int64_t now_ms = cluster.environment().wall_clock_ms();
+  for (int round = 0; round < fetch_rounds && !pending.empty(); round += fetcher.has_buffered_records() ? 0 : 1) {
+    MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(500));
+    for (const auto& entry : fetched) {
+      const auto it = pending.find(entry.partition);
+      if (it == pending.end()) continue;
+      const bool is_at_end = entry.next_offset >= it->second->end;
+      if (entry.records.empty() && !entry.error && !is_at_end) continue;  // control records, or nothing yet
+      if (!entry.records.empty() && entry.records.front().timestamp_ms >= 0)
+        it->second->age_ms = std::max<int64_t>(0, now_ms - entry.records.front().timestamp_ms);
+      else if (entry.records.empty() && !entry.error)
+        it->second->age_ms = 0;
+      fetcher.unassign(entry.partition);
+      pending.erase(it);
+    }
+  }
+  co_return client_result<>{};
+}
+
+task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescription& group,
+                          std::vector<PartitionLag>& lags) {
+  std::vector<client::TopicPartition> partitions;
+  for (const PartitionLag& lag : lags)
+    if (!lag.error) partitions.push_back(lag.partition);
+  auto found = co_await client::records_in_flight(cluster, group.id, std::move(partitions));
+  for (PartitionLag& lag : lags) {
+    const auto it = found.find(lag.partition);
+    if (it == found.end()) continue;
+    // The partition leader learns of an offset reset only when the next member fetches.
+    const auto& ranges = it->second.ranges;
+    const bool is_stale = group.members.empty() && !ranges.empty() && ranges.front().first_offset != lag.committed;
+    lag.in_flight = is_stale ? client::InFlight{} : std::move(it->second);
+  }
+}
+
+}  // namespace
+
+task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluster, client::GroupDescription group) {
+  std::map<client::TopicPartition, PartitionLag> by_partition;
+  const bool is_share_group = group.type == client::share_group_type;
+  MOLDAU_CO_TRY(const auto committed, co_await client::offsets_of(cluster, group.id, group.type));
+  for (const auto& offset : committed) {
+    by_partition[offset.partition].committed = offset.offset;
+    by_partition[offset.partition].share_lag = offset.lag;
+  }
+  for (const auto& member : group.members) {
+    if (is_share_group) {  // partitions have no single owner
+      for (const auto& partition : member.assignment) by_partition[partition];
+      continue;
+    }
+    for (const auto& partition : member.assignment) by_partition[partition].member_id = member.id;
+    for (const auto& partition : member.target) by_partition[partition].target_member_id = member.id;
+  }
+  std::vector<PartitionLag> lags;
+  std::vector<client::OffsetQuery> queries;
+  for (auto& [partition, lag] : by_partition) {
+    lag.partition = partition;
+    lags.push_back(std::move(lag));
+    queries.push_back({partition, client::earliest_offset});
+    queries.push_back({partition, client::latest_offset});
+  }
+  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries));
+  for (size_t i = 0; i < lags.size(); ++i) {
+    const auto& start = found[2 * i];
+    const auto& end = found[2 * i + 1];
+    if (!start.error) lags[i].start = start.offset;
+    if (end.error)
+      lags[i].error = end.error;
+    else
+      lags[i].end = end.offset;
+  }
+  if (is_share_group) co_await find_in_flight(cluster, group, lags);
+  MOLDAU_CO_CHECK(co_await find_ages(cluster, lags));
+  co_return lags;
+}
+
+}  // namespace moldau::tooling

@@ -1,0 +1,38 @@
+// Computes the lag of a group for each partition: in records, and in time, which is the age of the first
+// unread record.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/groups/share_groups.h"
+
+namespace moldau::tooling {
+
+struct PartitionLag {
+  client::TopicPartition partition;
+  int64_t committed = -1;            // offset; -1: none; in a share group: the share-partition start offset
+  std::optional<int64_t> share_lag;  // share groups only: number of unprocessed records; -1: unknown
+  int64_t start = -1;
+  int64_t end = -1;
+  int64_t age_ms = -1;                        // of the first unread record; -1: unknown; 0: caught up
+  std::string member_id;                      // current owner; empty: none
+  std::string target_member_id;               // owner in the target assignment; differs during a rebalance
+  std::optional<client::InFlight> in_flight;  // share groups only, if reported by the leader
+  std::optional<client::Error> error;
+
+  // Number of unread records (in a share group, unprocessed records); -1: unknown. Records below the log start offset
+  // do not count.
+  [[nodiscard]] int64_t records() const {
+    if (share_lag) return *share_lag;
+    if (committed < 0 || end < 0) return -1;
+    return std::max<int64_t>(0, end - std::max(committed, start));
+  }
+};
+
+// Returns the lag of every partition that is assigned to a member or has a committed offset, sorted by partition.
+[[nodiscard]] client::task<client::client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluster,
+                                                                                       client::GroupDescription group);
+
+}  // namespace moldau::tooling

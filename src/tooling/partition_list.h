@@ -1,0 +1,19 @@
+// Parses "orders" or "orders:0,2,5-7": a topic, and optionally some of its partitions.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace moldau::tooling {
+
+struct PartitionList {
+  std::string topic;
+  std::vector<int32_t> partitions;  // sorted, without duplicates; empty: all
+};
+
+// Returns null if the syntax is invalid, or for more than a million partitions.
+[[nodiscard]] std::optional<PartitionList> parse_partition_list(std::string_view text);
+
+}  // namespace moldau::tooling

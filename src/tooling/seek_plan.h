@@ -1,0 +1,34 @@
+// Resets a group's committed offsets in two steps: compute the new offsets, then commit them.
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <string>
+#include <vector>
+
+#include "client/groups/groups.h"
+#include "tooling/partition_list.h"
+
+namespace moldau::tooling {
+
+struct SeekTarget {
+  enum class Kind : uint8_t { earliest, latest, offset, time, shift } kind = Kind::latest;
+  int64_t number = 0;  // an offset, a Unix time in ms (negative: relative to now), or a number of records
+};
+
+struct OffsetChange {
+  client::TopicPartition partition;
+  int64_t before = -1;  // -1: none
+  int64_t after = -1;
+};
+
+// Plans the reset for the partitions in `lists` or, if it is empty, for all partitions with a committed offset. New
+// offsets are clamped to each partition's earliest and latest offsets.
+[[nodiscard]] client::task<client::client_result<std::vector<OffsetChange>>> plan_seek(
+    client::Cluster& cluster, std::string group, SeekTarget target, std::vector<PartitionList> lists);
+// Commits the new offsets. Fails with NON_EMPTY_GROUP if the group has members.
+[[nodiscard]] client::task<client::client_result<>> seek_group(client::Cluster& cluster, std::string group,
+                                                               const std::vector<OffsetChange>& moves);
+
+[[nodiscard]] boost::json::array moves_json(const std::vector<OffsetChange>& moves);
+
+}  // namespace moldau::tooling
