@@ -15,7 +15,7 @@ set(moldau_cold_sources
 set(moldau_hot_exceptions
   broker/handlers/list_offsets "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
-  "cli/(consume|produce|line_source|record_output)" tooling/record_format)
+  "cli/consume/(consume|record_output)" cli/produce/.* tooling/record_format)
 
 # moldau_split_cold(SOURCES COLD): moves the cold sources from the list SOURCES to the list COLD.
 function(moldau_split_cold sources_name cold_name)

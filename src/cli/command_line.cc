@@ -8,7 +8,7 @@
 #include "cli/arguments.h"
 #include "cli/commands.h"
 #include "cli/context.h"
-#include "cli/quota.h"
+#include "cli/quota/quota.h"
 #include "cli/session.h"
 
 namespace moldau::cli {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/commands.h"
-#include "cli/secure_node.h"
+#include "cli/server/secure_node.h"
 
 // Stub: the real implementation formats directories, which depends on another subcommand.
 moldau::result<moldau::cli::SecureNode, std::string> moldau::cli::prepare_secure_node(const std::string&,

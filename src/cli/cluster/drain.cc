@@ -1,0 +1,142 @@
+#include <fmt/format.h>
+
+#include <boost/json/object.hpp>
+#include <memory>
+
+#include "cli/cluster/replica_moves.h"
+#include "cli/commands.h"
+
+namespace moldau::cli {
+
+namespace {
+
+constexpr int64_t drain_poll_interval_us = 500'000;
+
+struct DrainOptions {
+  int32_t broker = -1;
+  std::string throttle;
+  bool should_unregister = false;
+  MoveOptions moves;
+};
+
+bool holds_replicas(const Placement& placement, int32_t broker) {
+  for (const auto& topic : placement.topics)
+    for (const auto& partition : topic.partitions)
+      if (std::ranges::find(partition.replicas, broker) != partition.replicas.end()) return true;
+  return std::ranges::any_of(placement.reassignments, [&](const client::Reassignment& entry) {
+    return std::ranges::find(entry.removing, broker) != entry.removing.end();
+  });
+}
+
+// Repeats if the broker received replicas of new topics in the meantime.
+task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, client::Cluster& cluster,
+                                 StopRequest& stop) {
+  while (true) {
+    const auto placement = co_await fetch_placement(cluster);
+    if (!placement) co_return fail_with(context, placement.error());
+    if (!holds_replicas(*placement, options.broker)) co_return ExitCode::ok;
+    PlacementGoal goal{.evicted = {options.broker}};
+    goal.target_brokers = placement->target_brokers;
+    goal.target_brokers.erase(options.broker);
+    auto moves = plan_moves(placement->cluster, placement->topics, goal);
+    if (!moves) {
+      print_error(context, moves.error() + "; nothing was moved",
+                  "Start another broker first, or lower the replication factor");
+      co_return ExitCode::failed;
+    }
+    if (moves->empty()) {  // reassignments from an earlier command are still in progress
+      co_await stop.changed.wait_until(runtime::Shard::current().now_us() + drain_poll_interval_us);
+      if (stop.is_requested) co_return ExitCode::interrupted;
+      continue;
+    }
+    const ExitCode exit_code =
+        co_await execute_moves(context, options.moves, cluster, stop, *placement, std::move(*moves));
+    if (exit_code != ExitCode::ok || options.moves.is_dry_run) co_return exit_code;
+    options.moves.assume_yes = true;
+  }
+}
+
+task<client::client_result<bool>> is_fenced(client::Cluster& cluster, int32_t broker) {
+  MOLDAU_CO_TRY(const auto description, co_await client::describe_cluster(cluster));
+  const auto* found = description.find(broker);
+  co_return found == nullptr || found->is_fenced;
+}
+
+void print_drained(const Context& context, int32_t broker, bool is_voter, bool is_stopped) {
+  if (context.is_json) {
+    print_json(
+        boost::json::object{{"broker", broker}, {"drained", true}, {"voter", is_voter}, {"stopped", is_stopped}});
+    return;
+  }
+  print(fmt::format("Broker {} no longer hosts any replicas.\n", broker));
+  if (is_voter)
+    print(
+        fmt::format("It is also a voter in the metadata quorum. Replace it with a node that has the same id, or remove "
+                    "it: moldau cluster remove-voter {}\n",
+                    broker));
+  if (!is_stopped) print("It can now be shut down permanently.\n");
+}
+
+task<ExitCode> unregister_when_stopped(const Context& context, DrainOptions& options, client::Cluster& cluster,
+                                       StopRequest& stop) {
+  std::fflush(stdout);  // scripts wait for this output before stopping the broker
+  if (!context.is_json && is_error_terminal())
+    fmt::print(stderr, "Waiting until broker {} is stopped...\n", options.broker);
+  while (true) {
+    const auto stopped = co_await is_fenced(cluster, options.broker);
+    if (stopped && *stopped) break;
+    if (!stopped && !client::should_retry(stopped.error())) co_return fail_with(context, stopped.error());
+    co_await stop.changed.wait_until(runtime::Shard::current().now_us() + drain_poll_interval_us);
+    if (stop.is_requested) co_return ExitCode::interrupted;
+  }
+  // The broker may have been assigned replicas of new topics before it stopped.
+  if (const ExitCode exit_code = co_await move_all_replicas(context, options, cluster, stop); exit_code != ExitCode::ok)
+    co_return exit_code;
+  const auto unregistered = co_await client::unregister_broker(cluster, options.broker);
+  if (!unregistered) co_return fail_with(context, unregistered.error());
+  if (context.is_json)
+    print_json(boost::json::object{{"broker", options.broker}, {"unregistered", true}});
+  else
+    print(fmt::format("Unregistered broker {}.\n", options.broker));
+  co_return ExitCode::ok;
+}
+
+task<ExitCode> drain(const Context& context, DrainOptions& options, client::Cluster& cluster, StopRequest& stop) {
+  const auto description = co_await client::describe_cluster(cluster);
+  if (!description) co_return fail_with(context, description.error());
+  const auto* broker = description->find(options.broker);
+  if (broker == nullptr) co_return reject_move(context, require_running(*description, options.broker).error());
+  const ExitCode exit_code = co_await move_all_replicas(context, options, cluster, stop);
+  if (exit_code != ExitCode::ok || options.moves.is_dry_run) co_return exit_code;
+  const auto quorum = co_await client::describe_quorum(cluster);
+  if (!quorum) co_return fail_with(context, quorum.error());
+  print_drained(context, options.broker, quorum->is_voter(options.broker), broker->is_fenced);
+  co_return options.should_unregister ? co_await unregister_when_stopped(context, options, cluster, stop)
+                                      : ExitCode::ok;
+}
+
+}  // namespace
+
+void add_cluster_drain(Command cluster, Context& context) {
+  auto options = std::make_shared<DrainOptions>();
+  options->moves.should_wait = true;
+  Command command =
+      cluster.add_command("drain", "Move all replicas off a broker and report when it can be decommissioned");
+  command.add_option("broker", options->broker, "Broker id; the broker may be running or down")
+      .required()
+      .non_negative();
+  command.add_option("--throttle", options->throttle,
+                     "Replication throttle per broker in bytes per second, such as 50MB");
+  command.add_flag("--unregister", options->should_unregister,
+                   "Then wait until the broker is stopped, and unregister it");
+  command.add_flag("--dry-run", options->moves.is_dry_run, "Only show the plan");
+  command.add_flag("-y,--yes", options->moves.assume_yes, "Do not ask for confirmation");
+  command.set_handler([options, &context] {
+    if (!parse_throttle(context, options->throttle, options->moves)) return ExitCode::usage;
+    return run_until_stopped(context, [&](client::Cluster& connected, StopRequest& stop) {
+      return drain(context, *options, connected, stop);
+    });
+  });
+}
+
+}  // namespace moldau::cli

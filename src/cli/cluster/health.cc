@@ -1,0 +1,140 @@
+#include "cli/cluster/health.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <boost/json/array.hpp>
+#include <set>
+
+#include "cli/units.h"
+#include "tooling/table.h"
+
+namespace moldau::cli {
+
+using client::TopicPartition;
+
+bool ClusterHealth::is_healthy() const {
+  return fenced.empty() && missing.empty() && leaderless.empty() && under_min_isr.empty() && under_replicated.empty();
+}
+
+ClusterHealth health_of(const ClusterReport& report) {
+  ClusterHealth health;
+  for (const auto& broker : report.cluster.brokers) (broker.is_fenced ? health.fenced : health.up).push_back(broker.id);
+  const auto is_running = [&report](int32_t broker) { return report.cluster.is_running(broker); };
+  std::set<int32_t> missing;
+  for (const client::TopicMetadata& topic : report.topics) {
+    const auto configured = report.min_insync_replicas.find(topic.name);
+    const size_t min_isr = configured == report.min_insync_replicas.end() ? 1 : static_cast<size_t>(configured->second);
+    for (size_t index = 0; index < topic.partitions.size(); ++index) {
+      const client::PartitionMetadata& partition = topic.partitions[index];
+      const TopicPartition name{topic.name, static_cast<int32_t>(index)};
+      const auto moving = std::ranges::equal_range(report.reassignments, name, {}, &client::Reassignment::partition);
+      const size_t adding = moving.empty() ? 0 : moving.front().adding.size();
+      ++health.partitions;
+      if (partition.leader_id < 0)
+        health.leaderless.push_back(name);
+      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // the effective min ISR
+        health.under_min_isr.push_back(name);
+      if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running)) health.lost.push_back(name);
+      if (partition.isr.size() + adding < partition.replicas.size()) health.under_replicated.push_back(name);
+      for (const int32_t replica : partition.replicas)
+        if (report.cluster.find(replica) == nullptr) missing.insert(replica);
+    }
+  }
+  health.missing.assign(missing.begin(), missing.end());
+  return health;
+}
+
+namespace {
+
+constexpr size_t max_listed_partitions = 5;  // keeps the report on one screen
+
+std::string partition_list_text(const std::vector<TopicPartition>& partitions) {
+  std::string text;
+  for (size_t i = 0; i < std::min(partitions.size(), max_listed_partitions); ++i)
+    text += fmt::format("{}{}-{}", i == 0 ? "" : ", ", printable(partitions[i].topic), partitions[i].partition);
+  if (partitions.size() > max_listed_partitions)
+    text += fmt::format(" and {} more", partitions.size() - max_listed_partitions);
+  return text;
+}
+
+std::string problem_line(std::string_view label, const std::vector<TopicPartition>& partitions,
+                         std::string_view consequence) {
+  if (partitions.empty()) return {};
+  return fmt::format("  {:<18}{}: {}\n  {:<18}{}\n", label, pluralize(partitions.size(), "partition"), consequence, "",
+                     partition_list_text(partitions));
+}
+
+std::string broker_line(const ClusterHealth& health) {
+  std::string text = fmt::format("  {:<18}{} up", "brokers", health.up.size());
+  if (!health.fenced.empty()) text += fmt::format("; fenced: {}", fmt::join(health.fenced, ", "));
+  if (!health.missing.empty()) text += fmt::format("; missing: {}", fmt::join(health.missing, ", "));
+  return text + "\n";
+}
+
+std::string verdict(const ClusterReport& report, const ClusterHealth& health) {
+  if (!report.controller_id) return "has no active controller, so this report may be stale";
+  if (health.affects_clients()) return "is unavailable to some producers or consumers";
+  return health.is_healthy() ? "is available, but is missing controllers"
+                             : "is available, but is missing brokers or replicas";
+}
+
+boost::json::array partitions_json(const std::vector<TopicPartition>& partitions) {
+  boost::json::array json;
+  for (const TopicPartition& entry : partitions)
+    json.push_back(boost::json::object{{"topic", entry.topic}, {"partition", entry.partition}});
+  return json;
+}
+
+boost::json::array ids_json(const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); }
+
+}  // namespace
+
+std::string health_text(const ClusterReport& report, const ClusterHealth& health) {
+  const std::string size =
+      pluralize(report.topics.size(), "topic") + " with " + pluralize(health.partitions, "partition");
+  const std::string moves = report.reassignments.empty()
+                                ? ""
+                                : fmt::format("  {:<18}{} (moldau cluster reassign --list)\n", "moving",
+                                              pluralize(report.reassignments.size(), "partition"));
+  if (health.is_healthy() && report.controller_id && report.unresponsive_voters.empty())
+    return fmt::format("Cluster {} is healthy: {}, {}, controller {}.\n", report.cluster.id,
+                       pluralize(health.up.size(), "broker"), size, *report.controller_id) +
+           moves;
+  std::string text = fmt::format("Cluster {} {}.\n", report.cluster.id, verdict(report, health));
+  text += fmt::format("  {:<18}{}\n", "controller",
+                      report.controller_id ? std::to_string(*report.controller_id)
+                                           : "none responding: cannot fence brokers, elect leaders or create topics");
+  if (!report.controller_id) text += fmt::format("  {:<18}Start controllers until a majority is running\n", "");
+  if (!report.unresponsive_voters.empty())
+    text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "missing voters",
+                        fmt::join(report.unresponsive_voters, ", "));
+  text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", size);
+  text += problem_line("no leader", health.leaderless, "offline for producers and consumers");
+  text += problem_line("needs election", health.lost,
+                       "the brokers are up, but may be missing records; see moldau cluster elect --unclean");
+  text += problem_line("under min ISR", health.under_min_isr, "producers with acks=all get NOT_ENOUGH_REPLICAS");
+  text += problem_line("under-replicated", health.under_replicated, "some replicas are not in sync");
+  return text + moves;
+}
+
+boost::json::object health_json(const ClusterReport& report, const ClusterHealth& health) {
+  return {{"cluster", report.cluster.id},
+          {"healthy", health.is_healthy() && report.controller_id.has_value() && report.unresponsive_voters.empty()},
+          {"clients_hurt", health.affects_clients()},
+          {"controller", report.controller_id ? boost::json::value(*report.controller_id) : nullptr},
+          {"brokers", boost::json::object{{"up", ids_json(health.up)},
+                                          {"fenced", ids_json(health.fenced)},
+                                          {"missing", ids_json(health.missing)}}},
+          {"silent_voters", ids_json(report.unresponsive_voters)},
+          {"topics", report.topics.size()},
+          {"partitions", health.partitions},
+          {"without_leader", partitions_json(health.leaderless)},
+          {"needs_election", partitions_json(health.lost)},
+          {"under_min_isr", partitions_json(health.under_min_isr)},
+          {"under_replicated", partitions_json(health.under_replicated)},
+          {"moving", report.reassignments.size()}};
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,228 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <charconv>
+#include <memory>
+
+#include "cli/cluster/replica_moves.h"
+#include "cli/cluster/replication_throttle.h"
+#include "cli/commands.h"
+#include "cli/units.h"
+#include "client/admin/log_directories.h"
+#include "tooling/table.h"
+
+namespace moldau::cli {
+
+namespace {
+
+struct ReassignOptions {
+  std::vector<std::string> topics;
+  std::string to;
+  std::string throttle;
+  int32_t from = -1;
+  int32_t replication_factor = 0;
+  bool should_list = false;
+  bool should_cancel = false;
+  bool should_unthrottle = false;
+  MoveOptions moves;
+};
+
+std::optional<std::set<int32_t>> parse_brokers(std::string_view text) {
+  std::set<int32_t> brokers;
+  while (!text.empty()) {
+    int32_t id = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
+    text.remove_prefix(static_cast<size_t>(end - text.data()));
+    if (error != std::errc{} || id < 0 || (!text.empty() && (text.front() != ',' || text.size() == 1)))
+      return std::nullopt;
+    if (!text.empty()) text.remove_prefix(1);
+    brokers.insert(id);
+  }
+  return brokers;
+}
+
+client::client_result<> require_topics(const Placement& placement, const std::vector<std::string>& names) {
+  for (const std::string& name : names)
+    if (!std::ranges::binary_search(placement.topics, name, {}, &client::TopicMetadata::name))
+      return fail(client::server_error(protocol::ErrorCode::unknown_topic_or_partition, "topic " + name));
+  return {};
+}
+
+// Without --to, any running broker that is not cordoned may receive replicas. With --from, only that broker's replicas
+// move; otherwise all replicas on brokers outside --to do.
+client::client_result<PlacementGoal> goal_of(const ReassignOptions& options, const Placement& placement,
+                                             const std::set<int32_t>& to) {
+  MOLDAU_CHECK(require_topics(placement, options.topics));
+  PlacementGoal goal{.target_brokers = to};
+  for (const int32_t broker : to) MOLDAU_CHECK(require_running(placement.cluster, broker));
+  if (!options.topics.empty()) goal.topics.emplace(options.topics.begin(), options.topics.end());
+  if (options.replication_factor > 0) goal.replication_factor = static_cast<size_t>(options.replication_factor);
+  if (to.empty()) goal.target_brokers = placement.target_brokers;
+  if (options.from >= 0) {
+    goal.evicted = {options.from};
+    goal.target_brokers.erase(options.from);
+  } else if (!to.empty()) {
+    for (const auto& topic : placement.topics)
+      for (const auto& partition : topic.partitions)
+        for (const int32_t replica : partition.replicas)
+          if (!to.contains(replica)) goal.evicted.insert(replica);
+  }
+  return goal;
+}
+
+task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions& options, const std::set<int32_t>& to,
+                                  client::Cluster& cluster, StopRequest& stop) {
+  const auto placement = co_await fetch_placement(cluster);
+  if (!placement) co_return fail_with(context, placement.error());
+  const auto goal = goal_of(options, *placement, to);
+  if (!goal) co_return reject_move(context, goal.error());
+  auto moves = plan_moves(placement->cluster, placement->topics, *goal);
+  if (!moves) {
+    print_error(context, moves.error() + "; nothing was moved", "List more brokers in --to, or start more brokers");
+    co_return ExitCode::failed;
+  }
+  co_return co_await execute_moves(context, options.moves, cluster, stop, *placement, std::move(*moves));
+}
+
+using ReplicaSizes = std::map<std::pair<client::TopicPartition, int32_t>, int64_t>;  // by partition and broker
+
+task<ReplicaSizes> sizes_on(client::Cluster& cluster, std::set<int32_t> brokers) {
+  ReplicaSizes sizes;
+  for (const int32_t broker : brokers)
+    if (const auto directories = co_await client::log_directories_of(cluster, broker))
+      for (const auto& directory : *directories)
+        for (const auto& replica : directory.replicas)
+          sizes[{{replica.topic, replica.partition}, broker}] = replica.size_bytes;
+  co_return sizes;
+}
+
+// Size of the smallest adding replica as a percentage of the largest replica; null if the size of an adding replica is
+// unknown.
+std::optional<int64_t> copied_percent(const client::Reassignment& reassignment, const ReplicaSizes& sizes) {
+  int64_t largest = 0;
+  int64_t smallest_new = INT64_MAX;
+  for (const int32_t broker : reassignment.replicas) {
+    const auto size = sizes.find({reassignment.partition, broker});
+    const bool is_new = std::ranges::find(reassignment.adding, broker) != reassignment.adding.end();
+    if (size == sizes.end() && is_new) return std::nullopt;
+    if (size == sizes.end()) continue;
+    largest = std::max(largest, size->second);
+    if (is_new) smallest_new = std::min(smallest_new, size->second);
+  }
+  if (largest == 0 || smallest_new == INT64_MAX) return 100;
+  return smallest_new * 100 / largest;
+}
+
+task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
+  const auto reassignments = co_await client::list_reassignments(cluster);
+  if (!reassignments) co_return fail_with(context, reassignments.error());
+  std::set<int32_t> brokers;
+  for (const auto& entry : *reassignments) brokers.insert(entry.replicas.begin(), entry.replicas.end());
+  const ReplicaSizes sizes = co_await sizes_on(cluster, std::move(brokers));
+  const auto list = [](const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); };
+  boost::json::array json;
+  tooling::Table table(
+      {{"PARTITION"}, {"REPLICAS"}, {"ADDING"}, {"REMOVING"}, {"COPIED", tooling::Table::Align::right}});
+  for (const auto& entry : *reassignments) {
+    const auto copied = copied_percent(entry, sizes);
+    json.push_back(boost::json::object{{"topic", entry.partition.topic},
+                                       {"partition", entry.partition.partition},
+                                       {"replicas", list(entry.replicas)},
+                                       {"adding", list(entry.adding)},
+                                       {"removing", list(entry.removing)},
+                                       {"copied_percent", copied ? boost::json::value(*copied) : nullptr}});
+    table.add({fmt::format("{}-{}", entry.partition.topic, entry.partition.partition),
+               fmt::format("{}", fmt::join(entry.replicas, ",")), fmt::format("{}", fmt::join(entry.adding, ",")),
+               fmt::format("{}", fmt::join(entry.removing, ",")), copied ? fmt::format("{} %", *copied) : "?"});
+  }
+  if (context.is_json)
+    print_json(json);
+  else
+    print(table.is_empty() ? "No reassignments in progress.\n" : table.to_string());
+  co_return ExitCode::ok;
+}
+
+task<ExitCode> unthrottle(const Context& context, client::Cluster& cluster) {
+  const auto placement = co_await fetch_placement(cluster);
+  if (!placement) co_return fail_with(context, placement.error());
+  std::set<std::string> topics;
+  for (const auto& topic : placement->topics) topics.insert(topic.name);
+  const auto removed = co_await remove_throttle(cluster, placement->cluster, std::move(topics));
+  if (!removed) co_return fail_with(context, removed.error());
+  if (context.is_json)
+    print_json(boost::json::object{{"throttled", false}});
+  else
+    print("Removed the replication throttles.\n");
+  co_return ExitCode::ok;
+}
+
+task<ExitCode> cancel_moves(const Context& context, const ReassignOptions& options, client::Cluster& cluster) {
+  const auto reassignments = co_await client::list_reassignments(cluster);
+  if (!reassignments) co_return fail_with(context, reassignments.error());
+  std::vector<client::NewReplicas> cancelled;
+  for (const auto& entry : *reassignments)
+    if (options.topics.empty() || std::ranges::find(options.topics, entry.partition.topic) != options.topics.end())
+      cancelled.push_back({entry.partition, std::nullopt});
+  const size_t count = cancelled.size();
+  const auto errors = co_await client::reassign(cluster, std::move(cancelled));
+  if (!errors) co_return fail_with(context, errors.error());
+  for (const client::PartitionError& entry : *errors) print_error(context, entry.error);
+  if (context.is_json)
+    print_json(boost::json::object{{"cancelled", count - errors->size()}});
+  else
+    print(fmt::format("Canceled the reassignment of {}.\n", pluralize(count - errors->size(), "partition")));
+  co_return errors->empty() ? ExitCode::ok : ExitCode::failed;
+}
+
+ExitCode run_reassign(const Context& context, ReassignOptions& options) {
+  if (options.should_list)
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return list_moves(context, cluster); });
+  if (options.should_cancel)
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return cancel_moves(context, options, cluster); });
+  if (options.should_unthrottle)
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return unthrottle(context, cluster); });
+  const auto to = parse_brokers(options.to);
+  if (!to || to->contains(options.from)) {
+    print_error(context, to ? "--to includes the --from broker" : fmt::format("invalid broker list '{}'", options.to),
+                "Use comma-separated broker ids: --to 1,2,3");
+    return ExitCode::usage;
+  }
+  const bool has_change = !to->empty() || options.replication_factor > 0;
+  if (options.from < 0 && (options.topics.empty() || !has_change)) {
+    print_error(
+        context, "nothing to move",
+        "Specify --topic T with --to BROKERS or --replication-factor N, or use --from BROKER, --list or --cancel");
+    return ExitCode::usage;
+  }
+  if (!parse_throttle(context, options.throttle, options.moves)) return ExitCode::usage;
+  return run_until_stopped(context, [&](client::Cluster& cluster, StopRequest& stop) {
+    return begin_reassignment(context, options, *to, cluster, stop);
+  });
+}
+
+}  // namespace
+
+void add_cluster_reassign(Command cluster, Context& context) {
+  auto options = std::make_shared<ReassignOptions>();
+  Command command = cluster.add_command("reassign", "Reassign replicas to other brokers; shows the plan first");
+  command.add_option("--topic", options->topics, "Topics to reassign; may be repeated");
+  command.add_option("--to", options->to, "Target brokers, such as 1,2,3 (default: all running brokers)");
+  command.add_option("--from", options->from, "Move only the replicas of this broker").non_negative();
+  command.add_option("--replication-factor", options->replication_factor, "New replication factor").between(1, 100);
+  command.add_option("--throttle", options->throttle,
+                     "Replication throttle per broker in bytes per second, such as 50MB; waits for completion, then "
+                     "removes the throttle");
+  command.add_flag("--wait", options->moves.should_wait, "Wait until the reassignments are complete");
+  command.add_flag("--dry-run", options->moves.is_dry_run, "Only show the plan");
+  command.add_flag("-y,--yes", options->moves.assume_yes, "Do not ask for confirmation");
+  command.add_flag("--list", options->should_list, "List reassignments in progress");
+  command.add_flag("--cancel", options->should_cancel,
+                   "Cancel reassignments in progress, for all topics or those in --topic");
+  command.add_flag("--unthrottle", options->should_unthrottle,
+                   "Remove replication throttles left by an interrupted command");
+  command.set_handler([options, &context] { return run_reassign(context, *options); });
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,128 @@
+#include "cli/cluster/replica_plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "base/assert.h"
+
+namespace moldau::cli {
+
+void apply_reassignments(std::vector<client::TopicMetadata>& topics,
+                         const std::vector<client::Reassignment>& reassignments) {
+  for (client::TopicMetadata& topic : topics)
+    for (size_t index = 0; index < topic.partitions.size(); ++index) {
+      const client::TopicPartition name{topic.name, static_cast<int32_t>(index)};
+      for (const auto& reassignment :
+           std::ranges::equal_range(reassignments, name, {}, &client::Reassignment::partition))
+        std::erase_if(topic.partitions[index].replicas, [&](int32_t replica) {
+          return std::ranges::find(reassignment.removing, replica) != reassignment.removing.end();
+        });
+    }
+}
+
+namespace {
+
+using Replicas = std::vector<int32_t>;
+constexpr int32_t vacant = -1;
+
+class ReplicaPlanner {
+ public:
+  ReplicaPlanner(const client::ClusterDescription& cluster, const PlacementGoal& goal) : goal_(goal) {
+    for (const auto& broker : cluster.brokers) racks_[broker.id] = broker.rack;
+  }
+
+  void count(const std::string& topic, const Replicas& replicas) {
+    for (size_t i = 0; i < replicas.size(); ++i) {
+      if (replicas[i] == vacant) continue;
+      ++replica_counts_[replicas[i]];
+      ++topic_replica_counts_[{topic, replicas[i]}];
+      if (i == 0) ++topic_leader_counts_[{topic, replicas[i]}], ++leader_counts_[replicas[i]];
+    }
+  }
+
+  // Returns the replica list with retained replicas in position and `vacant` in each slot to be filled.
+  [[nodiscard]] Replicas vacate(Replicas replicas) const {
+    const size_t factor = goal_.replication_factor.value_or(replicas.size());
+    for (int32_t& replica : replicas)
+      if (goal_.evicted.contains(replica)) replica = vacant;
+    while (replicas.size() > factor) {
+      const auto spare = std::ranges::find(replicas, vacant);
+      replicas.erase(spare == replicas.end() ? std::prev(spare) : spare);
+    }
+    replicas.resize(factor, vacant);
+    return replicas;
+  }
+
+  // Fills the vacant slots. Returns false if there are too few brokers.
+  [[nodiscard]] bool fill(const std::string& topic, Replicas& replicas) {
+    Replicas added;
+    while (std::ranges::count(replicas, vacant) > std::ssize(added)) {
+      const auto chosen = choose(topic, replicas, added);
+      if (!chosen) return false;
+      added.push_back(*chosen);
+    }
+    if (added.empty()) return true;
+    // The first replica is the preferred leader, so order the new replicas to balance leadership too.
+    std::ranges::sort(added, {}, [&](int32_t broker) {
+      return std::tuple(topic_leader_counts_[{topic, broker}], leader_counts_[broker], broker);
+    });
+    auto next = added.begin();
+    for (int32_t& replica : replicas)
+      if (replica == vacant) replica = *next++;
+    if (replicas.front() == added.front())
+      ++topic_leader_counts_[{topic, added.front()}], ++leader_counts_[added.front()];
+    for (const int32_t broker : added) ++replica_counts_[broker], ++topic_replica_counts_[{topic, broker}];
+    return true;
+  }
+
+ private:
+  std::optional<int32_t> choose(const std::string& topic, const Replicas& kept, const Replicas& added) {
+    using Cost = std::tuple<int64_t, int64_t, int64_t, int32_t>;
+    std::optional<Cost> best;
+    for (const int32_t broker : goal_.target_brokers) {
+      const auto is_taken = [&](const Replicas& list) { return std::ranges::find(list, broker) != list.end(); };
+      if (is_taken(kept) || is_taken(added)) continue;
+      const auto in_rack = [&](int32_t other) { return other != vacant && racks_[other] == racks_[broker]; };
+      const int64_t same_rack_count = std::ranges::count_if(kept, in_rack) + std::ranges::count_if(added, in_rack);
+      const Cost cost{same_rack_count, topic_replica_counts_[{topic, broker}], replica_counts_[broker], broker};
+      if (!best || cost < *best) best = cost;
+    }
+    return best ? std::optional(std::get<int32_t>(*best)) : std::nullopt;
+  }
+
+  const PlacementGoal& goal_;
+  std::map<int32_t, std::optional<std::string>> racks_;
+  std::map<int32_t, int64_t> replica_counts_;  // replicas by broker
+  std::map<int32_t, int64_t> leader_counts_;   // partitions by preferred leader
+  std::map<std::pair<std::string, int32_t>, int64_t> topic_replica_counts_;
+  std::map<std::pair<std::string, int32_t>, int64_t> topic_leader_counts_;
+};
+
+}  // namespace
+
+result<std::vector<ReplicaMove>, std::string> plan_moves(const client::ClusterDescription& cluster,
+                                                         const std::vector<client::TopicMetadata>& topics,
+                                                         const PlacementGoal& goal) {
+  for (const int32_t broker : goal.target_brokers) MOLDAU_ASSERT(!goal.evicted.contains(broker));
+  ReplicaPlanner planner(cluster, goal);
+  std::vector<ReplicaMove> moves;
+  for (const client::TopicMetadata& topic : topics) {
+    const bool is_selected = !goal.topics || goal.topics->contains(topic.name);
+    for (size_t index = 0; index < topic.partitions.size(); ++index) {
+      const Replicas& replicas = topic.partitions[index].replicas;
+      Replicas kept = is_selected ? planner.vacate(replicas) : replicas;
+      planner.count(topic.name, kept);
+      if (kept != replicas) moves.push_back({{topic.name, static_cast<int32_t>(index)}, replicas, std::move(kept)});
+    }
+  }
+  for (ReplicaMove& move : moves)
+    if (!planner.fill(move.partition.topic, move.to))
+      return fail(fmt::format("{}-{} needs {} replicas, but there are too few eligible brokers", move.partition.topic,
+                              move.partition.partition, move.to.size()));
+  return moves;
+}
+
+}  // namespace moldau::cli

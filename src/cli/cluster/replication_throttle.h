@@ -1,0 +1,33 @@
+// Throttles replication during reassignments using Kafka's configs (KIP-73): the rate is set on brokers, and the
+// throttled replicas on topics.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cli/cluster/replica_plan.h"
+
+namespace moldau::cli {
+
+// Values of leader. and follower.replication.throttled.replicas: PARTITION:BROKER,...
+struct ThrottledReplicas {
+  std::string leaders;    // existing replicas, any of which may be the source
+  std::string followers;  // replicas being added
+};
+
+[[nodiscard]] std::map<std::string, ThrottledReplicas> throttled_replicas(const std::vector<ReplicaMove>& moves);
+
+// Call it before starting the reassignments. Skips fenced brokers, which do not replicate.
+[[nodiscard]] client::task<client::client_result<>> set_throttle(client::Cluster& cluster,
+                                                                 client::ClusterDescription description,
+                                                                 std::vector<ReplicaMove> moves,
+                                                                 int64_t bytes_per_second);
+// Removes the throttle configs from these topics and from all running brokers. If one broker does not respond, the
+// others are still unthrottled.
+[[nodiscard]] client::task<client::client_result<>> remove_throttle(client::Cluster& cluster,
+                                                                    client::ClusterDescription description,
+                                                                    std::set<std::string> topics);
+
+}  // namespace moldau::cli

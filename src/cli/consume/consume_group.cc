@@ -1,0 +1,228 @@
+// `moldau consume --group`: consumes and prints records as a consumer group member.
+//
+// Records are printed on a separate thread, so that the member keeps sending heartbeats while a slow reader (`| less`)
+// blocks the output. Offsets are committed only after the output has been flushed.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+
+#include "cli/consume/consume.h"
+#include "client/groups/group_consumer.h"
+#include "client/offsets.h"
+#include "runtime/scope.h"
+
+namespace moldau::cli {
+
+namespace {
+
+using client::client_result;
+using client::Error;
+using client::FetchedRecord;
+using client::TopicPartition;
+
+constexpr size_t records_per_flush = 1000;
+constexpr int64_t heartbeat_check_us = 500'000;
+constexpr int64_t consume_retry_backoff_us = 500'000;
+constexpr int64_t leave_timeout_ms = 5000;  // for the final commit and LeaveGroup after a stop signal
+
+class GroupReader {
+ public:
+  GroupReader(const Context& context, const ConsumeOptions& options, RecordOutput& output, client::Cluster& cluster,
+              StopRequest& stop)
+      : context_(context),
+        options_(options),
+        output_(output),
+        cluster_(cluster),
+        stop_(stop),
+        consumer_(cluster, {.group_id = options.group,
+                            .topic = options.from.topic,
+                            .isolation = options.isolation,
+                            .reset_to_earliest = options.from_beginning,
+                            .on_warning = [&context](const std::string& message) { warn(context, message); }}) {}
+
+  task<ExitCode> run();
+
+ private:
+  // Retries retriable errors once the member has had an assignment; returns any other error.
+  task<client_result<>> read_all();
+  task<client_result<>> read_some();
+  task<client_result<>> on_assignment();
+  task<client_result<>> print(const client::FetchedPartition& fetched);
+  task<void> print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records);
+  void pause_finished_partitions();
+  [[nodiscard]] bool is_idle() const;
+  task<void> abort_on_stop();
+  task<client_result<>> leave();
+
+  const Context& context_;
+  const ConsumeOptions& options_;
+  RecordOutput& output_;
+  client::Cluster& cluster_;
+  StopRequest& stop_;
+  client::GroupConsumer consumer_;
+  std::map<TopicPartition, int64_t> ends_;  // for --until-end: end offsets at the time of first assignment
+  int assignments_ = 0;
+  int64_t last_record_us_ = 0;
+  bool keep_running_ = true;
+  bool is_waiting_for_broker_ = false;
+  // State of the batch that is being printed.
+  size_t printed_ = 0;
+  bool is_printing_ = false;
+  runtime::Signal has_printed_;
+};
+
+task<ExitCode> GroupReader::run() {
+  last_record_us_ = runtime::Shard::current().now_us();
+  runtime::Scope stop_watcher;
+  stop_watcher.spawn(abort_on_stop());
+  const auto status = !options_.count || *options_.count > 0 ? co_await read_all() : client_result<>{};
+  const bool was_stopped = stop_.is_requested;
+  keep_running_ = false;
+  stop_.changed.notify_all();
+  co_await stop_watcher.join();
+  const auto leave_status = co_await leave();
+  output_.report();
+  if (!status && !was_stopped) co_return fail_with(context_, status.error());
+  if (!leave_status) {
+    const ExitCode failed = fail_with(context_, leave_status.error());
+    co_return was_stopped ? ExitCode::interrupted : failed;
+  }
+  co_return was_stopped ? ExitCode::interrupted : output_.exit_code_at_end(context_);
+}
+
+// On a stop signal, aborts whatever the member is blocked on, such as a JoinGroup request.
+task<void> GroupReader::abort_on_stop() {
+  while (keep_running_ && !stop_.is_requested) co_await stop_.changed.wait();
+  if (stop_.is_requested) cluster_.cancel();
+}
+
+task<client_result<>> GroupReader::leave() {
+  if (!stop_.is_requested) co_return co_await consumer_.leave(cluster_);
+  client::ClusterOptions options = cluster_.options();
+  options.retry_timeout_ms = std::min(options.retry_timeout_ms, leave_timeout_ms);
+  client::Cluster shutdown_cluster(cluster_.environment(), std::move(options));
+  auto leave_status = co_await consumer_.leave(shutdown_cluster);
+  co_await shutdown_cluster.close();
+  co_return leave_status;
+}
+
+task<client_result<>> GroupReader::read_all() {
+  while (keep_running_ && !stop_.is_requested && !is_idle()) {
+    auto status = co_await read_some();
+    if (status) {
+      is_waiting_for_broker_ = false;
+      continue;
+    }
+    // Once it has joined, the member retries indefinitely so that it survives broker restarts.
+    if (stop_.is_requested || assignments_ == 0 || !client::should_retry(status.error())) co_return status;
+    if (!std::exchange(is_waiting_for_broker_, true))
+      warn(context_, fmt::format("{}; retrying indefinitely", status.error().message));
+    (void)co_await stop_.changed.wait_until(runtime::Shard::current().now_us() + consume_retry_backoff_us);
+  }
+  co_return client_result<>{};
+}
+
+bool GroupReader::is_idle() const {
+  return options_.idle_ms && assignments_ > 0 &&
+         runtime::Shard::current().now_us() - last_record_us_ >= *options_.idle_ms * 1000;
+}
+
+task<client_result<>> GroupReader::read_some() {
+  const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options_.idle_ms.value_or(500)));
+  MOLDAU_CO_CHECK(co_await consumer_.ensure_active());
+  if (assignments_ != consumer_.assignment_count()) {
+    MOLDAU_CO_CHECK(co_await on_assignment());
+    if (options_.until_end) pause_finished_partitions();
+    if (!keep_running_) co_return client_result<>{};
+  }
+  MOLDAU_CO_TRY(const auto fetched, co_await consumer_.poll(wait_ms));
+  for (const client::FetchedPartition& entry : fetched) {
+    MOLDAU_CO_CHECK(co_await print(entry));
+    if (!keep_running_ || stop_.is_requested) co_return client_result<>{};
+  }
+  if (options_.until_end) pause_finished_partitions();
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupReader::on_assignment() {
+  if (options_.until_end) {
+    std::vector<client::OffsetQuery> queries;
+    for (const TopicPartition& partition : consumer_.assignment())
+      if (!ends_.contains(partition)) queries.push_back({partition, client::latest_offset});
+    MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, std::move(queries), options_.isolation));
+    for (const client::FoundOffset& entry : found) {
+      if (entry.error) co_return fail(Error(*entry.error));
+      ends_[entry.partition] = entry.offset;
+    }
+  }
+  if (consumer_.assignment().empty())
+    warn(context_, fmt::format("group {} assigned no partitions of {} to this member; waiting for an assignment",
+                               options_.group, options_.from.topic));
+  assignments_ = consumer_.assignment_count();
+  last_record_us_ = runtime::Shard::current().now_us();
+  co_return client_result<>{};
+}
+
+void GroupReader::pause_finished_partitions() {
+  for (const TopicPartition& partition : consumer_.assignment()) {
+    const auto position = consumer_.positions().find(partition);
+    if (position != consumer_.positions().end() && position->second >= ends_.at(partition)) consumer_.pause(partition);
+  }
+  if (!consumer_.assignment().empty() && consumer_.positions().empty()) keep_running_ = false;
+}
+
+task<client_result<>> GroupReader::print(const client::FetchedPartition& fetched) {
+  const int64_t end = options_.until_end ? ends_.at(fetched.partition) : INT64_MAX;
+  std::span<const FetchedRecord> remaining = fetched.records;
+  while (!remaining.empty() && remaining.back().offset >= end) remaining = remaining.first(remaining.size() - 1);
+  while (!remaining.empty()) {
+    const auto chunk = remaining.first(std::min(remaining.size(), records_per_flush));
+    co_await print_off_shard(fetched.partition, chunk);
+    // Do not commit records that did not reach the output.
+    if (printed_ == 0) co_return client_result<>{};
+    consumer_.mark_processed(fetched.partition, chunk[printed_ - 1].offset + 1);
+    remaining = remaining.subspan(printed_);
+    last_record_us_ = runtime::Shard::current().now_us();
+    if (!keep_running_ || stop_.is_requested) co_return client_result<>{};
+  }
+  // Transaction markers may follow the last record.
+  consumer_.mark_processed(fetched.partition, std::min(fetched.next_offset, end));
+  if (fetched.error && !client::should_retry(*fetched.error)) co_return fail(Error(*fetched.error));
+  co_return client_result<>{};
+}
+
+// Sets `printed_` to the number of records printed and flushed, and `keep_running_` to whether to continue.
+task<void> GroupReader::print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records) {
+  printed_ = 0;
+  is_printing_ = true;
+  runtime::Scope printing;
+  printing.spawn([](GroupReader& self, const TopicPartition& from, std::span<const FetchedRecord> chunk) -> task<void> {
+    co_await self.cluster_.environment().run_off_shard([&] {
+      size_t count = 0;
+      bool wants_more = true;
+      while (wants_more && count < chunk.size()) wants_more = self.output_.put(from, chunk[count++]);
+      const bool is_flushed = self.output_.flush();
+      self.printed_ = is_flushed ? count : 0;
+      self.keep_running_ = wants_more && is_flushed;
+    });
+    self.is_printing_ = false;
+    self.has_printed_.notify_all();
+  }(*this, partition, records));
+  while (is_printing_) {
+    if (!co_await has_printed_.wait_until(runtime::Shard::current().now_us() + heartbeat_check_us))
+      co_await consumer_.keep_alive();
+  }
+  co_await printing.join();
+}
+
+}  // namespace
+
+task<ExitCode> consume_as_group(const Context& context, const ConsumeOptions& options, RecordOutput& output,
+                                client::Cluster& cluster, StopRequest& stop) {
+  GroupReader reader(context, options, output, cluster, stop);
+  co_return co_await reader.run();
+}
+
+}  // namespace moldau::cli

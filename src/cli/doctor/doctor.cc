@@ -1,0 +1,108 @@
+#include <fmt/format.h>
+
+#include <memory>
+#include <optional>
+
+#include "base/version.h"
+#include "cli/commands.h"
+#include "cli/doctor/metrics.h"
+#include "cli/session.h"
+#include "cli/units.h"
+#include "doctor/examination.h"
+#include "tooling/doctor_report.h"
+
+namespace moldau::cli {
+
+namespace {
+
+struct DoctorArgs {
+  std::string since = "10m";
+  std::string watch;
+  std::string metrics;
+};
+
+constexpr int64_t default_watch_interval_ms = 60'000;
+// Bounds the duration of a run. A broker that takes longer to respond is reported as a finding.
+constexpr int64_t max_doctor_timeout_ms = 5'000;
+
+task<ExitCode> examine_once(const Context& context, const doctor::ExaminationOptions& options, client::Cluster& cluster,
+                            DoctorMetrics& metrics) {
+  const auto snapshot = co_await doctor::examine(cluster, options);
+  if (!snapshot) co_return fail_with(context, snapshot.error());
+  const doctor::Findings findings = doctor::diagnose(*snapshot);
+  metrics.set(*snapshot, findings);
+  if (context.is_json)
+    print_json(tooling::doctor_json(*snapshot, findings));
+  else
+    print(tooling::doctor_report(*snapshot, findings));
+  co_return doctor::is_healthy(findings) ? ExitCode::ok : ExitCode::unhealthy;
+}
+
+task<ExitCode> examine_until_stopped(const Context& context, doctor::ExaminationOptions options, int64_t interval_ms,
+                                     DoctorMetrics& metrics, client::Cluster& cluster, StopRequest& stop) {
+  while (true) {
+    if (!context.is_json) print(fmt::format("--- {}\n", format_timestamp(cluster.environment().wall_clock_ms())));
+    const ExitCode code = co_await examine_once(context, options, cluster, metrics);
+    std::fflush(stdout);
+    const int64_t next_us = runtime::Shard::current().now_us() + interval_ms * 1000;
+    while (!stop.is_requested && co_await stop.changed.wait_until(next_us)) {
+    }
+    if (stop.is_requested) co_return code;
+  }
+}
+
+ExitCode watch(const Context& context, const doctor::ExaminationOptions& options, int64_t interval_ms,
+               const std::optional<HostPort>& address, DoctorMetrics& metrics) {
+  std::unique_ptr<http::HttpServer> server;
+  if (address) {
+    auto started = http::HttpServer::start(address->host, address->port, metrics, std::string(program_version));
+    if (!started) {
+      print_error(context, started.error(), "Choose another address with --metrics host:port");
+      return ExitCode::failed;
+    }
+    server = std::move(*started);
+  }
+  return run_until_stopped(context, [&](client::Cluster& cluster, StopRequest& stop) {
+    return examine_until_stopped(context, options, interval_ms, metrics, cluster, stop);
+  });
+}
+
+ExitCode run_doctor(Context context, const DoctorArgs& args) {
+  const auto usage_error = [&context](const std::string& message, std::string_view advice) {
+    print_error(context, message, advice);
+    return ExitCode::usage;
+  };
+  const auto window_ms = parse_duration_ms(args.since);
+  if (!window_ms || *window_ms <= 0)
+    return usage_error(fmt::format("invalid duration '{}'", args.since), "Use --since 10m, 90s or 1h");
+  const auto interval_ms =
+      args.watch.empty() ? std::optional(default_watch_interval_ms) : parse_duration_ms(args.watch);
+  if (!interval_ms || *interval_ms <= 0)
+    return usage_error(fmt::format("invalid duration '{}'", args.watch), "Use --watch 60s, 5m or 1h");
+  const auto address = args.metrics.empty() ? std::nullopt : parse_host_port(args.metrics);
+  if (!address && !args.metrics.empty())
+    return usage_error(fmt::format("invalid address '{}'", args.metrics), "Use --metrics 127.0.0.1:9650");
+  if (const auto timeout_ms = parse_duration_ms(context.timeout); timeout_ms && *timeout_ms > max_doctor_timeout_ms)
+    context.timeout = std::to_string(max_doctor_timeout_ms);
+
+  const doctor::ExaminationOptions options{.window_ms = *window_ms};
+  DoctorMetrics metrics;
+  if (!args.watch.empty() || address) return watch(context, options, *interval_ms, address, metrics);
+  return run_with_cluster(context,
+                          [&](client::Cluster& cluster) { return examine_once(context, options, cluster, metrics); });
+}
+
+}  // namespace
+
+void add_doctor(Command app, Context& context) {
+  const auto args = std::make_shared<DoctorArgs>();
+  Command command = app.add_command(
+      "doctor", "Diagnose problems in a cluster and its clients, and suggest fixes; exit code 10 if there are any");
+  command.add_option("--since", args->since, "How far back to look, such as 10m");
+  command.add_option("--watch", args->watch, "Run repeatedly at this interval, such as 60s");
+  command.add_option("--metrics", args->metrics,
+                     "Serve the findings as Prometheus metrics at this address (127.0.0.1:9650); implies --watch 60s");
+  command.set_handler([&context, args] { return run_doctor(context, *args); });
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,185 @@
+// `moldau log salvage` and `moldau log repair-index`: offline recovery of a corrupt partition.
+#include "storage/salvage/salvage.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <filesystem>
+#include <memory>
+
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/context.h"
+#include "cli/progress.h"
+#include "cli/units.h"
+#include "quorum/raft/format.h"
+#include "runtime/real/environment.h"
+
+namespace moldau::cli {
+
+using runtime::task;
+using storage::QuarantinedRange;
+
+namespace {
+
+std::string offsets_text(const QuarantinedRange& range) {
+  if (range.end_offset == Offset(INT64_MAX)) return fmt::format("offsets from {} onward", range.first_offset);
+  if (range.end_offset - range.first_offset <= 1) return fmt::format("offset {}", range.first_offset);
+  return fmt::format("offsets {} to {}", range.first_offset, range.end_offset - 1);
+}
+
+void print_corrupt_ranges(const std::vector<QuarantinedRange>& ranges) {
+  for (const QuarantinedRange& range : ranges)
+    print(fmt::format("{}:{}: cannot read {} in {} bytes: {}\n", range.file, range.position, offsets_text(range),
+                      range.size_bytes, range.reason));
+}
+
+boost::json::array corrupt_ranges_json(const std::vector<QuarantinedRange>& ranges) {
+  boost::json::array all;
+  for (const QuarantinedRange& range : ranges) {
+    boost::json::object entry{{"file", range.file},
+                              {"position", range.position},
+                              {"bytes", range.size_bytes},
+                              {"first_offset", range.first_offset.value()},
+                              {"what", range.reason}};
+    if (range.end_offset == Offset(INT64_MAX))
+      entry["last_offset"] = nullptr;
+    else
+      entry["last_offset"] = range.end_offset.value() - 1;
+    all.push_back(std::move(entry));
+  }
+  return all;
+}
+
+ExitCode fail_with_storage_error(const Context& context, const storage::Error& error) {
+  const bool is_usage = error.code == protocol::ErrorCode::invalid_request;
+  print_error(context, error.message,
+              is_usage ? "Specify a partition directory, such as TOPIC-0, and a --to path that does not exist yet"
+                       : "Stop the node that uses the directory, and check that you have read and write permission");
+  return is_usage ? ExitCode::usage : ExitCode::failed;
+}
+
+storage::SalvageProgress progress_reporter(Progress& progress) {
+  return [&progress](const std::string& file, uint64_t bytes) {
+    if (progress.is_due()) progress.show(fmt::format("{}: {}", format_size(bytes), file));
+  };
+}
+
+task<void> salvage(runtime::Environment& environment, const Context& context, std::string from, std::string to,
+                   ExitCode& code) {
+  const auto lock = co_await storage::lock_parent_log_dir(environment.files(), from);
+  if (!lock) {
+    code = fail_with_storage_error(context, lock.error());
+    co_return;
+  }
+  Progress progress(!context.is_json);
+  const auto salvaged =
+      co_await storage::salvage_partition(environment, std::move(from), to, progress_reporter(progress));
+  progress.clear();
+  if (!salvaged) {
+    code = fail_with_storage_error(context, salvaged.error());
+    co_return;
+  }
+  code = salvaged->skipped.empty() ? ExitCode::ok : ExitCode::corrupt;
+  if (context.is_json) {
+    print_json(boost::json::object{{"to", to},
+                                   {"segments", salvaged->segments},
+                                   {"bytes", salvaged->bytes_copied},
+                                   {"first_offset", salvaged->first_offset.value()},
+                                   {"end_offset", salvaged->end_offset.value()},
+                                   {"left_out", corrupt_ranges_json(salvaged->skipped)}});
+    co_return;
+  }
+  print_corrupt_ranges(salvaged->skipped);
+  print(fmt::format("Copied {} segments ({}) to {}; the log end offset is {}. {}\n", salvaged->segments,
+                    format_size(salvaged->bytes_copied), to, salvaged->end_offset,
+                    salvaged->skipped.empty()
+                        ? "No corruption found."
+                        : fmt::format("Skipped {} corrupt range(s), listed above.", salvaged->skipped.size())));
+}
+
+task<void> repair(runtime::Environment& environment, const Context& context, std::string directory, ExitCode& code) {
+  const auto lock = co_await storage::lock_parent_log_dir(environment.files(), directory);
+  if (!lock) {
+    code = fail_with_storage_error(context, lock.error());
+    co_return;
+  }
+  Progress progress(!context.is_json);
+  const auto repaired =
+      co_await storage::repair_indexes(environment, std::move(directory), progress_reporter(progress));
+  progress.clear();
+  if (!repaired) {
+    code = fail_with_storage_error(context, repaired.error());
+    co_return;
+  }
+  code = repaired->repaired.empty() && repaired->corrupt_ranges.empty() ? ExitCode::ok : ExitCode::corrupt;
+  if (context.is_json) {
+    boost::json::array files;
+    for (const storage::RepairedIndex& entry : repaired->repaired)
+      files.push_back(boost::json::object{{"file", entry.file}, {"what", entry.error}});
+    print_json(boost::json::object{{"segments", repaired->segments},
+                                   {"repaired", std::move(files)},
+                                   {"damage", corrupt_ranges_json(repaired->corrupt_ranges)}});
+    co_return;
+  }
+  for (const storage::RepairedIndex& entry : repaired->repaired)
+    print(fmt::format("{}: rebuilt: {}\n", entry.file, entry.error));
+  print_corrupt_ranges(repaired->corrupt_ranges);
+  print(fmt::format("Checked the indexes of {} segments. {}\n", repaired->segments,
+                    repaired->repaired.empty() ? std::string("All were correct.")
+                                               : fmt::format("Rebuilt {}.", repaired->repaired.size())));
+}
+
+// The storage layer looks for the lock file in the parent directory, so it needs an absolute path.
+std::string absolute_path(const std::string& path) {
+  return std::filesystem::absolute(path).lexically_normal().string();
+}
+
+// Runs `work`, a task that stores its exit code in `code`, on a partition's directory.
+template <class Work>
+ExitCode run_offline(const Context& context, const std::string& directory, Work work) {
+  if (std::error_code ignored; !std::filesystem::is_directory(directory, ignored)) {
+    print_error(context, fmt::format("{} is not a directory", directory),
+                "Specify a partition directory, such as moldau-data/TOPIC-0");
+    return ExitCode::usage;
+  }
+  set_log_level(LogLevel::off);  // the command prints what the storage layer would log
+  ExitCode code = ExitCode::failed;
+  const auto environment = runtime::make_real_environment({.is_private = raft::may_hold_secrets});
+  environment->run([&] { return work(*environment, code); });
+  return code;
+}
+
+}  // namespace
+
+void add_log_salvage(Command log, Context& context) {
+  struct LogSalvageOptions {
+    std::string from, to;
+  };
+  auto options = std::make_shared<LogSalvageOptions>();
+  Command command = log.add_command(
+      "salvage",
+      "Copy the valid batches of a corrupt partition to a new directory; exit code 4 if any batch was corrupt");
+  command.add_option("partition", options->from, "The source partition directory, which is not modified").required();
+  command.add_option("--to", options->to, "The directory to create").required();
+  command.set_handler([options, &context] {
+    return run_offline(context, options->from, [&](runtime::Environment& environment, ExitCode& code) {
+      return salvage(environment, context, absolute_path(options->from), absolute_path(options->to), code);
+    });
+  });
+}
+
+void add_log_repair_index(Command log, Context& context) {
+  auto directory = std::make_shared<std::string>();
+  Command command = log.add_command(
+      "repair-index", "Rebuild a partition's indexes that do not match its segments; exit code 4 if there were any");
+  command.add_option("partition", *directory, "The partition's directory").required();
+  command.set_handler([directory, &context] {
+    return run_offline(context, *directory, [&](runtime::Environment& environment, ExitCode& code) {
+      return repair(environment, context, absolute_path(*directory), code);
+    });
+  });
+}
+
+}  // namespace moldau::cli
