@@ -18,12 +18,16 @@ namespace {
 
 const std::vector<Subscriber*>& subscribers_of(const ReplicaShard& shard) { return shard.replicas.subscribers(); }
 
-void set_replication(const ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
+void set_replication(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   const int32_t broker = shard.replicas.config.node_id.value();
   partition.set_min_insync_replicas(config.min_insync_replicas);
-  partition.set_throttled(
-      is_throttled_replica(config.leader_replication_throttled_replicas, partition.index(), broker),
-      is_throttled_replica(config.follower_replication_throttled_replicas, partition.index(), broker));
+  const PartitionKey key = partition.key();
+  const bool throttles_leader =
+      is_throttled_replica(config.leader_replication_throttled_replicas, key.partition, broker);
+  const bool throttles_follower =
+      is_throttled_replica(config.follower_replication_throttled_replicas, key.partition, broker);
+  shard.leadership.throttled_replicas.set(key, throttles_leader);
+  if (shard.throttled_followers.set(key, throttles_follower)) partition.wake_fetcher();
 }
 
 // Returns whether moldau.durable.acks has changed.
@@ -38,6 +42,7 @@ task<void> apply_partition_state(ReplicaShard& shard, Partition& partition, cons
   co_await partition.fence_earlier_epochs(registration);
   const bool was_leader = partition.is_leader();
   const Partition::RoleChange change = partition.apply_state(registration);
+  if (change != Partition::RoleChange::none) shard.fetch_stalls.erase(partition.key());
   if (was_leader && (change != Partition::RoleChange::none || partition.log().is_offline()))
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, partition);
   if (partition.log().is_offline()) co_return;
@@ -96,6 +101,9 @@ task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, Partitio
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->resigned(shard, *found->second);
   const std::shared_ptr<Partition> partition = std::move(shard.partitions.extract(key).mapped());
   partition->retire();
+  shard.leadership.throttled_replicas.set(key, false);
+  shard.throttled_followers.set(key, false);
+  shard.fetch_stalls.erase(key);
   for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->removed(shard, key);
   co_return partition->shared_log();
 }

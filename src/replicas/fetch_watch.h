@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <memory>
+#include <vector>
 
 #include "runtime/signal.h"
 
@@ -21,6 +22,26 @@ class PartitionWatch {
 
  protected:
   std::atomic<bool> done_{false};
+};
+
+// The watches registered with one partition. Used on that partition's shard.
+class WatchList {
+ public:
+  void add(std::shared_ptr<PartitionWatch> watch) {
+    // Completed fetches do not unregister their watches. Purge them before the vector reallocates.
+    if (watches_.size() == watches_.capacity()) std::erase_if(watches_, [](const auto& old) { return old->is_done(); });
+    watches_.push_back(std::move(watch));
+  }
+
+  // Fires and drops every watch but `except`.
+  void fire(const PartitionWatch* except = nullptr) {
+    for (const auto& watch : watches_)
+      if (watch.get() != except && !watch->is_done()) watch->fire();
+    std::erase_if(watches_, [except](const auto& watch) { return watch.get() != except; });
+  }
+
+ private:
+  std::vector<std::shared_ptr<PartitionWatch>> watches_;
 };
 
 // Wakes one task, once. Belongs to that task's shard; partitions on any shard may share it.

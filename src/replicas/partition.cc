@@ -44,7 +44,6 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   // With three in-sync replicas the log end offset need not be persisted: any two nodes that restart after a crash can
   // compare their logs (unclean_shutdown.h).
   log_->set_persist_end_offset(registration.replicas.size() > 1 && registration.isr.size() < 3);
-  if (is_new_epoch) clear_stall();
   if (!MOLDAU_MUTANT("new-state-not-announced")) fire_watches();
   if (leader_id_ != context_.options.broker) {
     if (!is_new_epoch) return RoleChange::none;
@@ -127,11 +126,6 @@ void Partition::end_leadership() {
   ++resignation_count_;
   has_follower_readers_ = false;
   waiters_.fail_all(ErrorCode::not_leader_or_follower);
-}
-
-void Partition::set_throttled(bool as_leader, bool as_follower) {
-  is_throttled_as_leader_ = as_leader;
-  if (std::exchange(is_throttled_as_follower_, as_follower) != as_follower) fire(follower_watches_);
 }
 
 void Partition::check_isr() {
@@ -379,7 +373,7 @@ task<ErrorCode> Partition::wait_committed(Offset end, LeaderEpoch epoch, int64_t
 
 // An in-sync replica is never throttled, or it would drop out of the ISR (KIP-73).
 bool Partition::should_throttle(int32_t follower) const {
-  if (!is_throttled_as_leader_ || !leader_state_ || !context_.throttle->is_exceeded(Shard::current().now_us()))
+  if (!is_throttled_as_leader() || !leader_state_ || !context_.throttle->is_exceeded(Shard::current().now_us()))
     return false;
   return std::ranges::none_of(leader_state_->followers(), [follower](const replication::Follower& replica) {
     return replica.broker == follower && replica.is_in_isr;
@@ -460,7 +454,7 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   outcome.high_watermark = log->high_watermark().value();
   outcome.last_stable_offset = log->last_stable_offset().value();
   outcome.log_start_offset = log->log_start_offset().value();
-  if (options.follower && is_throttled_as_leader_ && outcome.size_bytes > 0)
+  if (options.follower && is_throttled_as_leader() && outcome.size_bytes > 0)
     context_.throttle->record(outcome.size_bytes, Shard::current().now_us());
   co_return outcome;
 }
@@ -472,7 +466,7 @@ ErrorCode Partition::update_follower_fetch_state(const FollowerIdentity& followe
                                          .log_start = follower.log_start};
   // If this fetch is stale, wake the follower's current fetch session so that it reports its offset again.
   if (leader_state_->is_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
-    fire(follower_watches_, follower.watch);
+    follower_watches_.fire(follower.watch);
   const ErrorCode error = leader_state_->on_fetch(fetch, Shard::current().now_ms(), *context_.brokers);
   if (error == ErrorCode::none) check_isr();
   return error;
@@ -515,26 +509,17 @@ void Partition::publish_changes() {
   if (has_new_start || now.end < before.end || now.needs_truncation != before.needs_truncation) return fire_watches();
   const bool has_committed = now.high_watermark != before.high_watermark || now.last_stable != before.last_stable;
   const bool has_grown = now.end != before.end && !MOLDAU_MUTANT("append-not-announced");
-  if (has_grown || (has_committed && has_follower_readers_)) fire(follower_watches_);
-  if (has_committed && !MOLDAU_MUTANT("commit-not-announced")) fire(watches_);
+  if (has_grown || (has_committed && has_follower_readers_)) follower_watches_.fire();
+  if (has_committed && !MOLDAU_MUTANT("commit-not-announced")) watches_.fire();
 }
 
 void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool is_follower) {
-  Watches& watches = is_follower ? follower_watches_ : watches_;
-  // Completed fetches do not unregister their watches. Purge them before the vector reallocates.
-  if (watches.size() == watches.capacity()) std::erase_if(watches, [](const auto& held) { return held->is_done(); });
-  watches.push_back(std::move(watch));
-}
-
-void Partition::fire(Watches& watches, const PartitionWatch* except) {
-  for (const auto& watch : watches)
-    if (watch.get() != except && !watch->is_done()) watch->fire();
-  std::erase_if(watches, [except](const auto& watch) { return watch.get() != except; });
+  (is_follower ? follower_watches_ : watches_).add(std::move(watch));
 }
 
 void Partition::fire_watches() {
-  fire(watches_);
-  fire(follower_watches_);
+  watches_.fire();
+  follower_watches_.fire();
 }
 
 }  // namespace moldau::replicas

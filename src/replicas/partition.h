@@ -106,6 +106,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] const std::string& topic() const { return identity_.topic; }
   [[nodiscard]] const Uuid& topic_id() const { return identity_.topic_id; }
   [[nodiscard]] int32_t index() const { return identity_.index; }
+  [[nodiscard]] PartitionKey key() const { return {identity_.topic_id, identity_.index}; }
   // A move to another directory replaces the log. A task that uses it across a suspension must hold shared_log().
   [[nodiscard]] storage::Log& log() { return *log_; }
   [[nodiscard]] const std::shared_ptr<storage::Log>& shared_log() const { return log_; }
@@ -143,10 +144,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   }
   void set_min_insync_replicas(int32_t count) { min_insync_replicas_ = count; }
   [[nodiscard]] int32_t min_insync_replicas() const { return min_insync_replicas_; }
-  // Sets whether the topic's {leader,follower}.replication.throttled.replicas configs include this replica.
-  void set_throttled(bool as_leader, bool as_follower);
-  [[nodiscard]] bool is_throttled_as_leader() const { return is_throttled_as_leader_; }
-  [[nodiscard]] bool is_throttled_as_follower() const { return is_throttled_as_follower_; }
+  [[nodiscard]] bool is_throttled_as_leader() const { return context_.throttled_replicas.contains(key()); }
   // Whether the ISR is below min.insync.replicas, so that no records can be committed.
   [[nodiscard]] bool is_under_min_isr() const {
     return leader_state_ && leader_state_->is_under_min_isr(min_insync_replicas_);
@@ -171,17 +169,6 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] bool awaits_repair() const {
     return log_->has_corruption() && leader_state_ && !leader_state_->followers().empty() && !is_beyond_repair_;
   }
-
-  // Why this follower is stalled, and since when (on the shard's clock).
-  struct Stall {
-    std::string reason;
-    int64_t since_ms = 0;
-  };
-  void record_stall(std::string reason, int64_t now_ms) {
-    stall_ = Stall{std::move(reason), stall_ ? stall_->since_ms : now_ms};
-  }
-  void clear_stall() { stall_.reset(); }
-  [[nodiscard]] const std::optional<Stall>& stall() const { return stall_; }
 
   // --- durability ---
   [[nodiscard]] std::shared_ptr<storage::Log> log_to_commit() override { return log_; }
@@ -246,13 +233,14 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // followers, a new log end offset instead), a new log start offset, a change in the partition's state or health, a
   // truncation, or removal of the replica.
   void add_watch(std::shared_ptr<PartitionWatch> watch, bool is_follower);
+  // Makes the replica fetcher reconsider this partition, after a change that is tracked outside it.
+  void wake_fetcher() { follower_watches_.fire(); }
   // Records that this leader has redirected a consumer to a follower (KIP-392). High watermark updates are then sent to
   // followers immediately rather than with the next records.
   void record_follower_reader() { has_follower_readers_ = true; }
   [[nodiscard]] bool has_follower_readers() const { return has_follower_readers_; }
 
  private:
-  using Watches = std::vector<std::shared_ptr<PartitionWatch>>;
   // The log state visible to readers.
   struct VisibleLog {
     Offset start;
@@ -277,7 +265,6 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   void observe_log();
   void publish_changes();
   void fire_watches();
-  static void fire(Watches& watches, const PartitionWatch* except = nullptr);
 
   Identity identity_;
   std::shared_ptr<storage::Log> log_;
@@ -290,16 +277,13 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   int64_t leader_since_ms_ = 0;
   int64_t resignation_count_ = 0;  // number of times this broker has lost leadership
   int32_t min_insync_replicas_ = 1;
-  bool is_throttled_as_leader_ = false;
-  bool is_throttled_as_follower_ = false;
   Offset completed_end_offset_{0};                // end offset of completed appends, including any flush.messages flush
   storage::GroupCommit* group_commit_ = nullptr;  // the log directory's group commit
-  Watches watches_;
-  Watches follower_watches_;
+  WatchList watches_;
+  WatchList follower_watches_;
   VisibleLog published_;  // as last published to the watches
   bool has_follower_readers_ = false;
   CommitWaiters waiters_;
-  std::optional<Stall> stall_;
   bool has_directory_ = true;
   bool is_beyond_repair_ = false;
   bool is_retired_ = false;

@@ -30,6 +30,7 @@ struct LeadershipContext {
   int64_t session_timeout_ms = 9'000;
   const replication::Brokers* brokers = nullptr;
   ReplicationThrottle* throttle = nullptr;                                // leader-side quota; may be null
+  ThrottledReplicas throttled_replicas;                                   // leader.replication.throttled.replicas
   storage::TailCache* tail_cache = nullptr;                               // may be null
   std::function<void(Partition&, replication::IsrProposal)> propose_isr;  // completed by Partition::on_isr_result()
 };

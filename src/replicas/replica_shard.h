@@ -16,6 +16,7 @@
 #include "metadata/image.h"
 #include "protocol/error_code.h"
 #include "replicas/partition_context.h"
+#include "replicas/partition_key.h"
 #include "runtime/environment.h"
 #include "runtime/signal.h"
 #include "storage/directory/group_commit.h"
@@ -27,22 +28,6 @@ namespace moldau::replicas {
 class Partition;
 class Replicas;
 
-struct PartitionKey {
-  Uuid topic_id;
-  int32_t partition = 0;
-  friend bool operator==(const PartitionKey&, const PartitionKey&) = default;
-};
-
-struct PartitionKeyHash {
-  size_t operator()(const PartitionKey& key) const {
-    auto bits = static_cast<uint64_t>(key.topic_id.most_significant) * 0x9E3779B97F4A7C15ULL;
-    bits ^= static_cast<uint64_t>(key.topic_id.least_significant) +
-            static_cast<uint64_t>(key.partition) * 0xC2B2AE3D27D4EB4FULL;
-    bits *= 0x9E3779B97F4A7C15ULL;
-    return bits ^ (bits >> 32);
-  }
-};
-
 // The broker registrations in a shard's latest metadata image.
 class KnownBrokers final : public replication::Brokers {
  public:
@@ -51,6 +36,12 @@ class KnownBrokers final : public replication::Brokers {
 
  private:
   const metadata::MetadataImagePtr& image_;
+};
+
+// Why a follower makes no progress, and since when (on the shard's clock).
+struct FetchStall {
+  std::string reason;
+  int64_t since_ms = 0;
 };
 
 struct ReplicaShard {
@@ -77,6 +68,9 @@ struct ReplicaShard {
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> futures;
   // Partitions whose log could not be opened. The value is true if the error is retriable, such as a full disk.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
+  // State of the replica fetchers that must outlive any one of them.
+  ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
+  std::unordered_map<PartitionKey, FetchStall, PartitionKeyHash> fetch_stalls;  // in the current leader epoch
   runtime::Mutex open_mutex;  // serializes metadata changes and retries of unopened logs
   // These two let periodic work avoid scanning every partition.
   bool uses_flush_ms = false;        // flush.ms has been set on some partition

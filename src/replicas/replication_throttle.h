@@ -7,9 +7,11 @@
 #pragma once
 
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "replicas/io_throttle.h"
+#include "replicas/partition_key.h"
 
 namespace moldau::replicas {
 
@@ -24,6 +26,19 @@ class ReplicationThrottle {
 
  private:
   IoThrottle rate_;
+};
+
+// The replicas of one shard that a ReplicationThrottle applies to. Empty except during a reassignment.
+class ThrottledReplicas {
+ public:
+  // Returns whether the set has changed.
+  bool set(const PartitionKey& key, bool is_throttled) {
+    return is_throttled ? keys_.insert(key).second : keys_.erase(key) > 0;
+  }
+  [[nodiscard]] bool contains(const PartitionKey& key) const { return !keys_.empty() && keys_.contains(key); }
+
+ private:
+  std::unordered_set<PartitionKey, PartitionKeyHash> keys_;
 };
 
 // Whether a {leader,follower}.replication.throttled.replicas list includes this replica, as PARTITION:BROKER or `*`.

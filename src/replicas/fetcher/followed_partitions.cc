@@ -29,6 +29,13 @@ replication::LogView view_of(const storage::Log& log) {
 
 }  // namespace
 
+static void record_stall(ReplicaShard& shard, const Partition& partition, std::string reason) {
+  if (shard.find(partition.topic_id(), partition.index()) != &partition) return;  // removed during the fetch
+  const auto [stall, is_new] = shard.fetch_stalls.try_emplace(partition.key());
+  if (is_new) stall->second.since_ms = shard.shard.now_ms();
+  stall->second.reason = std::move(reason);
+}
+
 FollowedPartitions::FollowedPartitions(ReplicaShard& shard, int32_t leader, bool is_durable,
                                        std::function<void(FollowedPartitions&)> request_exchange)
     : shard_(shard),
@@ -156,7 +163,7 @@ void FollowedPartitions::collect_changes(FetchExchange& exchange) {
     for (auto& [key, follower] : followers_) {
       leave_session(follower);
       mark_changed(follower);
-      if (!exchange.failure.empty()) follower.partition->record_stall(exchange.failure, Shard::current().now_ms());
+      if (!exchange.failure.empty()) record_stall(shard_, *follower.partition, exchange.failure);
     }
     forgotten_.clear();
   }
@@ -178,7 +185,7 @@ void FollowedPartitions::collect_changes(FetchExchange& exchange) {
 void FollowedPartitions::collect_change(Follower& follower, FetchExchange& exchange) {
   follower.is_changed = false;
   if (!std::exchange(follower.watch->is_armed, true)) follower.partition->add_watch(follower.watch, true);
-  const bool is_throttled = follower.partition->is_throttled_as_follower() && !follower.is_caught_up;
+  const bool is_throttled = shard_.throttled_followers.contains(follower.partition->key()) && !follower.is_caught_up;
   const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
                          follower.partition->log().corruption().needs_truncation();  // done by the ShardRepairer
   if (must_wait && follower.back_off == runtime::no_timer)
@@ -215,7 +222,7 @@ task<void> FollowedPartitions::process_partition_data(PartitionKey key, const Fe
   if (records.size() >= sizeof(int64_t)) fetched.first_batch = Offset(load_be<int64_t>(records.data()));
   const LeaderEpoch epoch = follower.replica.leader_epoch();
   const Step step = follower.replica.on_response(fetched, view_of(partition->log()), Shard::current().now_ms());
-  if (partition->is_throttled_as_follower())
+  if (shard_.throttled_followers.contains(partition->key()))
     shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
   if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(follower, records)) {
     co_return partition->log().record_corruption(
@@ -279,10 +286,9 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
     co_await fetch_leader_offsets(key, partition, epoch);
   } else if (const auto* backoff_step = std::get_if<replication::BackOff>(&step)) {
     if (Follower* follower = find(key, epoch)) back_off_until(*follower, backoff_step->until_ms);
-    partition->record_stall(
-        fmt::format("the leader returned \"{}\" for offset {}", protocol::error_message(backoff_step->reason),
-                    partition->log().log_end_offset()),
-        Shard::current().now_ms());
+    record_stall(shard_, *partition,
+                 fmt::format("the leader returned \"{}\" for offset {}", protocol::error_message(backoff_step->reason),
+                             partition->log().log_end_offset()));
     if (backoff_step->reason == ErrorCode::offset_moved_to_tiered_storage)
       log_error("cannot replicate {}-{}: its leader has moved records to tiered storage, which is not supported",
                 partition->topic(), partition->index());
@@ -290,9 +296,9 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
   // The log rejects writes from a stale leader epoch. In that case this Follower has been replaced or removed.
-  if (done && std::holds_alternative<replication::Append>(step)) partition->clear_stall();
+  if (done && std::holds_alternative<replication::Append>(step)) shard_.fetch_stalls.erase(partition->key());
   if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
-  partition->record_stall(done.error().message, Shard::current().now_ms());
+  record_stall(shard_, *partition, done.error().message);
   Follower* follower = find(key, epoch);
   const bool is_disk_full =
       !partition->log().health()->has_free_space();  // a full directory is reported once, not per partition

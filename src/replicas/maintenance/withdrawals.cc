@@ -77,9 +77,10 @@ class HealthCheck {
 
   void check(PartitionKey key, Partition& partition) {
     storage::Log& log = partition.log();
-    if (const auto& stall = partition.stall(); stall && shard_.shard.now_ms() - stall->since_ms >= stall_threshold_ms)
+    if (const auto stall = shard_.fetch_stalls.find(key);
+        stall != shard_.fetch_stalls.end() && shard_.shard.now_ms() - stall->second.since_ms >= stall_threshold_ms)
       stalled.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
-                                    partition.index(), partition.leader_id(), stall->reason));
+                                    partition.index(), partition.leader_id(), stall->second.reason));
     const bool is_corrupt = log.corruption().is_corrupt() || log.has_corruption();
     has_corruption = has_corruption || is_corrupt;
     if ((partition.has_directory() && !is_corrupt) || log.is_offline()) return;
