@@ -11,7 +11,7 @@ set(moldau_cold_sources
   "broker/handlers/(offset_delete|raft_voters|controller_requests|share_groups|streams_groups)"
   "broker/handlers/(update_features|user_scram_credentials)" broker/validate_broker_configs
   groups/.*/describe_.* groups/streams/.* "groups/(delete_groups|group_migration|list_groups|offsets/offset_delete)"
-  "server/[^/]*" server/startup/.* "server/network/(listener_security|node_listeners|node_security)")
+  "server/[^/]*" server/startup/.* "server/network/(listener_security|node_listeners|node_security|node_sessions)")
 set(moldau_hot_exceptions
   broker/handlers/list_offsets "groups/streams/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"

@@ -12,7 +12,6 @@
 #include "replicas/closing.h"
 #include "replicas/directories/directory_set.h"
 #include "replicas/incarnation.h"
-#include "runtime/descriptor_budget.h"
 #include "server/controller_options.h"
 #include "server/startup/lockout.h"
 #include "server/startup/node_principals.h"
@@ -106,7 +105,7 @@ task<Outcome> Node::start() {
   clock_monitor_ =
       std::make_unique<replicas::ClockMonitor>(environment_, replicas_.clock, directories.metadata_directory().path());
   co_await clock_monitor_->start();
-  make_sessions();
+  sessions_.start();
   {
     // Load the ACLs now: other nodes send requests before a leader is elected and metadata is published.
     const metadata::MetadataImagePtr local_image = co_await quorum_.image();
@@ -162,22 +161,15 @@ task<Outcome> Node::open_directories() {
 // Serves the controller listener in the meantime, so that the other voters can see that this node has no cluster ID.
 task<result<std::string, std::string>> Node::agree_on_cluster_id() {
   set_not_ready_reason("the node is looking for the other voters");
-  make_sessions();
+  sessions_.start();
   broker_.is_unformatted = true;
   is_controller_serving_ = true;
   auto id = co_await quorum_.agree_on_cluster_id();
   is_controller_serving_ = false;
-  co_await stop_sessions();
-  sessions_.clear();
+  co_await sessions_.stop();
+  sessions_.reset();
   broker_.is_unformatted = false;
   co_return id;
-}
-
-task<void> Node::stop_sessions() {
-  if (sessions_.empty()) co_return;
-  co_await replicas_.shards.on_all([this](const replicas::ReplicaShard& shard) {
-    return sessions_[static_cast<size_t>(shard.shard.index())]->stop();
-  });
 }
 
 // With ELR enabled, this config is stored in the cluster metadata and the static value is ignored (KIP-966).
@@ -305,23 +297,17 @@ NodeListeners::SessionCallbacks Node::session_callbacks() {
   // Connections that arrive before `ready` is set are closed.
   const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::ConnectionHandler {
     return [this, &ready](std::unique_ptr<runtime::Connection> connection, const std::string& listener_name) {
-      // Runs on any shard. `ready` also signals that shard 0 has created `sessions_`, so check it first.
+      // Runs on any shard. `ready` also signals that shard 0 has started `sessions_`, so check it first.
       if (ready)
-        sessions_[static_cast<size_t>(runtime::Shard::current().index())]->serve(std::move(connection), listener_name);
+        sessions_.serve(std::move(connection), listener_name);
       else
         connection->close();
     };
   };
   return {.serve_broker = serve_if(broker_.ready),
           .serve_controller = serve_if(is_controller_serving_),
-          .close = [this](std::string listener_name) { return close_sessions(std::move(listener_name)); },
-          .close_one = [this] { background_.spawn(evict_client_connection()); }};
-}
-
-task<void> Node::close_sessions(std::string listener_name) {
-  co_await replicas_.shards.on_all([this, &listener_name](const replicas::ReplicaShard& shard) {
-    sessions_[static_cast<size_t>(shard.shard.index())]->close_listener(listener_name);
-  });
+          .close = [this](std::string listener_name) { return sessions_.close_listener(std::move(listener_name)); },
+          .close_one = [this] { background_.spawn(sessions_.evict_one()); }};
 }
 
 Outcome Node::bind() {
@@ -342,15 +328,6 @@ task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
   return runtime::ready();
 }
 
-// Closes the longest-idle client connection on the first shard that has one.
-task<void> Node::evict_client_connection() {
-  for (const auto& sessions : sessions_) {
-    runtime::Shard& shard = replicas_.shards.at(static_cast<size_t>(&sessions - sessions_.data())).shard;
-    const bool closed = co_await runtime::call_on(shard, [&sessions] { return runtime::ready(sessions->close_one()); });
-    if (closed) co_return;
-  }
-}
-
 // Registers this controller's endpoints and supported features for other nodes and tools (KIP-919).
 task<Outcome> Node::register_controller() {
   const auto response =
@@ -361,32 +338,6 @@ task<Outcome> Node::register_controller() {
   if (error == protocol::ErrorCode::none || error == protocol::ErrorCode::unsupported_version) co_return Outcome{};
   co_return fail(fmt::format("the controller cannot register: {}",
                              response.error_message.value_or(std::string(protocol::error_message(error)))));
-}
-
-void Node::make_sessions() {
-  const metadata::NetworkConfig& network = config_.node.network;
-  const metadata::MoldauConfig& moldau_config = config_.node.extensions;
-  const runtime::MemoryPlan plan = environment_.memory_plan();
-  const size_t connections = std::min({static_cast<size_t>(moldau_config.connections_max), plan.connections,
-                                       runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections});
-  SessionLimits limits{.max_frame_bytes = static_cast<uint32_t>(network.socket_request_max_bytes),
-                       .max_logins = std::max<size_t>(connections / 4 / broker_.shards.size(), 16),
-                       .deadlines = {.idle_ms = network.connections_max_idle_ms,
-                                     .receive_timeout_ms = moldau_config.request_receive_timeout_ms}};
-  if (plan.max_frame_bytes < limits.max_frame_bytes) {
-    limits.max_frame_bytes = static_cast<uint32_t>(plan.max_frame_bytes);
-    limits.max_frame_reason = "the maximum allowed by the memory limit (moldau.memory.limit.bytes)";
-  }
-  const int64_t memory_bytes =
-      network.queued_max_request_bytes > 0
-          ? network.queued_max_request_bytes
-          : moldau_config.request_memory_bytes.value_or(static_cast<int64_t>(plan.frames_bytes));
-  const auto memory_per_shard = static_cast<size_t>(memory_bytes) / broker_.shards.size();
-  // No memory can be reserved for brokers if they share a listener with clients.
-  const std::string reserved = network.listeners.size() > 1 ? network.inter_broker_listener_name : std::string();
-  for (const auto& shard : broker_.shards)
-    sessions_.push_back(
-        std::make_unique<ShardSessions>(broker_, *shard, security_, limits, memory_per_shard, reserved));
 }
 
 std::string Node::not_ready_reason() const {
@@ -493,7 +444,7 @@ task<void> Node::stop() {
   co_await groups_.stop();
   co_await transactions_.stop();
   co_await remote_verifier_.stop();
-  co_await stop_sessions();
+  co_await sessions_.stop();
   co_await background_.join();
   if (!replicas_.directories) co_return;
   co_await quorum_.stop();  // before closing logs, since metadata changes open and remove partitions

@@ -38,7 +38,7 @@
 #include "runtime/network.h"
 #include "server/network/node_listeners.h"
 #include "server/network/node_security.h"
-#include "server/network/shard_sessions.h"
+#include "server/network/node_sessions.h"
 #include "server/node_quorum.h"
 
 namespace moldau::server {
@@ -99,11 +99,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] result<void, std::string> bind();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   [[nodiscard]] NodeListeners::SessionCallbacks session_callbacks();
-  [[nodiscard]] runtime::task<void> close_sessions(std::string listener_name);
-  void make_sessions();
-  [[nodiscard]] runtime::task<void> stop_sessions();
   void on_fatal_error(const std::string& reason);
-  [[nodiscard]] runtime::task<void> evict_client_connection();
   [[nodiscard]] runtime::task<void> collect_measurements(MeasureCallback callback);
 
   runtime::Environment& environment_;
@@ -134,7 +130,7 @@ class Node final : private replicas::Subscriber {
   coordinators::GroupCoordinators groups_;
   schedules::Schedules schedules_;
   broker::Broker broker_;
-  std::vector<std::unique_ptr<ShardSessions>> sessions_;
+  NodeSessions sessions_{broker_, config_.node, security_};
   NodeListeners listeners_;
   runtime::Scope background_;  // on shard 0
   std::atomic<bool> is_ready_{false};
