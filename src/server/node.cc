@@ -5,23 +5,18 @@
 #include "broker/create_missing_topics.h"
 #include "broker/write_markers.h"
 #include "coordinators/coordinator_lookup.h"
-#include "metadata/cluster_features.h"
 #include "metadata/config/retired_settings.h"
-#include "protocol/topic_name.h"
-#include "quorum/raft/format.h"
 #include "replicas/closing.h"
 #include "replicas/directories/directory_set.h"
-#include "replicas/incarnation.h"
-#include "server/controller_options.h"
+#include "server/startup/formatting.h"
 #include "server/startup/lockout.h"
 #include "server/startup/node_principals.h"
+#include "server/startup/registration.h"
 
 namespace moldau::server {
 
 using runtime::task;
 using Outcome = result<void, std::string>;
-
-static constexpr int64_t features_retry_ms = 500;
 
 Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
     : environment_(environment),
@@ -47,22 +42,17 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       remote_verifier_(
           environment,
           [this](std::string_view id) { return coordinators::transaction_coordinator_address(replicas_, id); },
-          {.connect_timeout_ms = 3000,
-           .request_timeout_ms = config_.node.network.request_timeout_ms,
-           .security = security_.to_brokers()}),
+          inter_broker_options()),
       transactions_(replicas_, remote_verifier_,
                     {.new_producer_id = [this] { return broker_.producer_ids.next(); },
                      .write_markers =
                          [this](protocol::WriteTxnMarkersRequest request) {
                            return broker::write_markers(broker_, security::Authorized::as_node(), std::move(request));
                          }},
-                    {.connect_timeout_ms = 3000,
-                     .request_timeout_ms = config_.node.network.request_timeout_ms,
-                     .security = security_.to_brokers()}),
-      shares_(replicas_, [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
-              {.connect_timeout_ms = 3000,
-               .request_timeout_ms = config_.node.network.request_timeout_ms,
-               .security = security_.to_brokers()}),
+                    inter_broker_options()),
+      shares_(
+          replicas_, [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
+          inter_broker_options()),
       share_readers_(replicas_, shares_),
       groups_(replicas_, transactions_, shares_),
       schedules_(replicas_, groups_, shares_,
@@ -74,7 +64,6 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       return listeners_.check(metadata::EffectiveConfig(effective));
     });
   };
-  set_not_ready_reason("the node is starting");
   // Subscribers are notified in this order: limits and cordoned directories before log placement, fetchers before
   // components that use a new leader's log, and groups before components that work on their partition's files.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
@@ -84,6 +73,12 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
 }
 
 Node::~Node() = default;
+
+client::ConnectionOptions Node::inter_broker_options() {
+  return {.connect_timeout_ms = 3000,
+          .request_timeout_ms = config_.node.network.request_timeout_ms,
+          .security = security_.to_brokers()};
+}
 
 void Node::on_fatal_error(const std::string& reason) {
   log_error("shutting down after a fatal error: {}", reason);
@@ -114,10 +109,10 @@ task<Outcome> Node::start() {
     for (const std::string& problem : find_lockouts(config_.node, *local_image, nodes)) log_warning("{}", problem);
   }
   is_controller_serving_ = config_.node.is_controller;  // other voters need this node's vote
-  if (config_.node.is_in_cluster())
-    set_not_ready_reason("the node is waiting for the metadata quorum to elect a leader");
+  if (config_.node.is_in_cluster()) status_.set("the node is waiting for the metadata quorum to elect a leader");
   MOLDAU_CO_CHECK(co_await quorum_.start());
-  if (config_.node.is_controller) MOLDAU_CO_CHECK(co_await register_controller());
+  if (config_.node.is_controller)
+    MOLDAU_CO_CHECK(co_await register_controller(environment_, config_.node, controller_));
   if (config_.node.is_broker) {
     MOLDAU_CO_CHECK(co_await start_broker());
   } else {
@@ -129,38 +124,18 @@ task<Outcome> Node::start() {
 }
 
 task<Outcome> Node::open_directories() {
-  replicas::StorageFormat format = initial_format(config_.node);
-  if (!config_.node.is_controller) {
-    set_not_ready_reason("the node is looking for its controllers");
-    MOLDAU_CO_TRY(format.cluster_id, co_await quorum_.find_cluster());
-  }
-  const std::string properties =
-      config_.node.logs.metadata_log_dir + "/" + std::string(raft::meta_properties_file_name);
-  if (config_.node.is_controller && config_.node.is_in_cluster() && !co_await environment_.files().status(properties)) {
-    if (config_.node.quorum.voters.empty()) {
-      // Join an existing quorum as an observer; this node votes only after it is added as a voter (KIP-853).
-      set_not_ready_reason("the node is looking for the other controllers");
-      MOLDAU_CO_TRY(format.cluster_id, co_await quorum_.find_cluster());
-      format.voters.emplace();
-    } else {
-      MOLDAU_CO_TRY(format.new_cluster_id, co_await agree_on_cluster_id());
-    }
-  }
+  const auto agree = [this] { return agree_on_cluster_id(); };
+  MOLDAU_CO_TRY(replicas::StorageFormat format,
+                co_await choose_format(environment_, config_.node, quorum_, status_, agree));
   MOLDAU_CO_TRY(replicas_.directories,
                 co_await replicas::DirectorySet::open(environment_, config_.node, std::move(format)));
-  replicas::DirectorySet& directories = *replicas_.directories;
-  broker_.cluster_id = directories.cluster_id();
-  // Existing metadata can still fail startup, so read it before formatting the other directories.
-  const bool is_new = directories.is_metadata_new();
-  Outcome prepared = is_new ? co_await directories.format() : co_await quorum_.read(broker_.cluster_id);
-  if (prepared) prepared = is_new ? co_await quorum_.read(broker_.cluster_id) : co_await directories.format();
-  if (!prepared) co_await directories.roll_back();
-  co_return prepared;
+  broker_.cluster_id = replicas_.directories->cluster_id();
+  co_return co_await load_and_format(*replicas_.directories, quorum_);
 }
 
 // Serves the controller listener in the meantime, so that the other voters can see that this node has no cluster ID.
 task<result<std::string, std::string>> Node::agree_on_cluster_id() {
-  set_not_ready_reason("the node is looking for the other voters");
+  status_.set("the node is looking for the other voters");
   sessions_.start();
   broker_.is_unformatted = true;
   is_controller_serving_ = true;
@@ -172,54 +147,13 @@ task<result<std::string, std::string>> Node::agree_on_cluster_id() {
   co_return id;
 }
 
-// With ELR enabled, this config is stored in the cluster metadata and the static value is ignored (KIP-966).
-static void check_min_insync_replicas(const metadata::ConfigMap& static_config, const metadata::MetadataImage& image) {
-  const std::string key = "min.insync.replicas";
-  const auto static_value = static_config.find(key);
-  const metadata::ConfigMap& cluster_configs = image.find_configs(metadata::ResourceType::broker, "");
-  const auto cluster_value = cluster_configs.find(key);
-  if (image.feature_level(metadata::eligible_leader_replicas_feature) < 1 || static_value == static_config.end() ||
-      cluster_value == cluster_configs.end() || static_value->second == cluster_value->second)
-    return;
-  log_warning(
-      "{0}={1} in this node's configuration has no effect, because the cluster's value is {2}. To change that, run: "
-      "moldau cluster config --set {0}={1}",
-      key, static_value->second, cluster_value->second);
-}
-
-// Other brokers may have joined a cluster that started as a single node.
-bool Node::has_other_brokers(const metadata::MetadataImage& image) const {
-  return std::ranges::any_of(image.brokers,
-                             [this](const auto& entry) { return entry.first != config_.node.node_id.value(); });
-}
-
 task<Outcome> Node::start_broker() {
   replicas::DirectorySet& directories = *replicas_.directories;
-  const bool is_in_cluster = config_.node.is_in_cluster() || has_other_brokers(*co_await quorum_.image());
-  if (is_in_cluster) co_await wait_for_features();
+  const bool is_in_cluster = config_.node.is_in_cluster() || has_other_brokers(config_.node, *co_await quorum_.image());
+  if (is_in_cluster) co_await wait_for_features(replicas_, quorum_, status_);
   if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
-  const metadata::MetadataImagePtr local_image = co_await quorum_.image();
-  const metadata::Broker* registered = local_image->find_broker(config_.node.node_id.value());
-  const int64_t last_epoch = registered == nullptr ? -1 : registered->epoch;
-  set_not_ready_reason("the node is registering with the controller");
-  protocol::BrokerRegistrationRequest registration =
-      broker_registration(environment_, replicas_, broker_.cluster_id, broker_.advertised_listeners);
-  registration.incarnation_id = replicas::mark_if_trusted(registration.incarnation_id, registered, directories);
-  const bool has_kept_records =
-      is_in_cluster && co_await unclean_shutdown_.has_kept_records(*local_image, registration.incarnation_id);
-  if (registration.previous_broker_epoch < 0 && has_kept_records) registration.previous_broker_epoch = last_epoch;
-  if (MOLDAU_MUTANT("kill-reported-as-clean-stop")) registration.previous_broker_epoch = last_epoch;
-  MOLDAU_CO_CHECK(co_await lifecycle_.register_broker(std::move(registration)));
-  if (const auto started =
-          co_await directories.begin_run(last_epoch, replicas_.broker_epoch, replicas::is_marked(registered));
-      !started)
-    co_return fail(started.error().message);
-  if (!co_await quorum_.wait_for_offset(Offset(replicas_.broker_epoch)))
-    co_return fail(
-        std::string(replicas_.is_stopping
-                        ? "startup was interrupted by a shutdown request"
-                        : "this broker registered with the controller, but timed out fetching the cluster metadata"));
-  set_not_ready_reason("the node is opening its logs");
+  MOLDAU_CO_CHECK(co_await register_broker(broker_, quorum_, lifecycle_, status_, is_in_cluster));
+  status_.set("the node is opening its logs");
   co_await directories.update_free_space();
   co_await quorum_.publish_to_shards();
   co_await listeners_.wait_for_updates();  // close dynamically removed static listeners before serving clients
@@ -252,7 +186,7 @@ task<Outcome> Node::start_broker() {
 
 // Runs before unfencing, so that a replica that is missing committed records cannot be elected.
 task<Outcome> Node::check_replicas() {
-  set_not_ready_reason("the node is comparing its logs with other replicas");
+  status_.set("the node is comparing its logs with other replicas");
   bool is_reported = co_await withdrawals_.report();
   if (is_reported && are_logs_unverified_) {
     co_await unclean_shutdown_.compare_logs();
@@ -264,33 +198,6 @@ task<Outcome> Node::check_replicas() {
         "the controller did not accept this broker's replica report: check that the controllers are running"));
   are_logs_unverified_ = false;
   co_return Outcome{};
-}
-
-static std::optional<std::string> feature_incompatibility(const metadata::MetadataImage& image) {
-  metadata::FeatureLevels levels = image.features;
-  if (image.kraft_version > 0)
-    levels.insert_or_assign(std::string(metadata::kraft_version_feature), image.kraft_version);
-  std::string bootstrap_server = "HOST:PORT";
-  for (const auto& [id, broker] : image.brokers)
-    if (!broker->fenced && !broker->endpoints.empty())
-      bootstrap_server = fmt::format("{}:{}", broker->endpoints.front().host, broker->endpoints.front().port);
-  return metadata::feature_compatibility_error(levels, bootstrap_server);
-}
-
-// The cluster may use feature levels that this broker does not support. Waits until they are downgraded.
-task<void> Node::wait_for_features() {
-  std::string logged_error;
-  while (true) {
-    const metadata::MetadataImagePtr image = co_await quorum_.image();
-    const std::optional<std::string> error = feature_incompatibility(*image);
-    if (!error || replicas_.is_stopping) break;
-    if (*error != logged_error) log_warning("{}", *error);
-    logged_error = *error;
-    set_not_ready_reason(logged_error);
-    co_await runtime::sleep_ms(features_retry_ms);
-  }
-  if (!logged_error.empty() && !replicas_.is_stopping)
-    log_info("the cluster's features were downgraded; joining the cluster");
 }
 
 NodeListeners::SessionCallbacks Node::session_callbacks() {
@@ -328,21 +235,9 @@ task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
   return runtime::ready();
 }
 
-// Registers this controller's endpoints and supported features for other nodes and tools (KIP-919).
-task<Outcome> Node::register_controller() {
-  const auto response =
-      co_await controller_.send(security::Authorized::as_node(), controller_registration(environment_, config_.node),
-                                protocol::ControllerRegistrationRequest::valid_versions.max);
-  const protocol::ErrorCode error = response.error_code;
-  // Older metadata versions do not support controller registration.
-  if (error == protocol::ErrorCode::none || error == protocol::ErrorCode::unsupported_version) co_return Outcome{};
-  co_return fail(fmt::format("the controller cannot register: {}",
-                             response.error_message.value_or(std::string(protocol::error_message(error)))));
-}
-
 std::string Node::not_ready_reason() const {
   const std::string problem = quorum_.problem();
-  return problem.empty() ? *not_ready_reason_.load() : fmt::format("{}: {}", *not_ready_reason_.load(), problem);
+  return problem.empty() ? status_.get() : fmt::format("{}: {}", status_.get(), problem);
 }
 
 std::vector<std::string> Node::problems() const {
@@ -414,7 +309,7 @@ task<void> Node::collect_measurements(MeasureCallback callback) {
 task<void> Node::stop() {
   if (!started_) co_return;
   is_ready_ = false;
-  set_not_ready_reason("the node is stopping");
+  status_.set("the node is stopping");
   listeners_.stop_updates();
   co_await directory_failures_.stop();
   co_await mover_.stop();

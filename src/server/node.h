@@ -40,6 +40,7 @@
 #include "server/network/node_security.h"
 #include "server/network/node_sessions.h"
 #include "server/node_quorum.h"
+#include "server/startup/status.h"
 
 namespace moldau::server {
 
@@ -89,16 +90,11 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] runtime::task<result<void, std::string>> open_directories();
   [[nodiscard]] runtime::task<result<std::string, std::string>> agree_on_cluster_id();
   [[nodiscard]] runtime::task<result<void, std::string>> check_replicas();
-  [[nodiscard]] runtime::task<result<void, std::string>> register_controller();
   [[nodiscard]] runtime::task<result<void, std::string>> start_broker();
-  [[nodiscard]] bool has_other_brokers(const metadata::MetadataImage& image) const;
-  [[nodiscard]] runtime::task<void> wait_for_features();
-  void set_not_ready_reason(std::string text) {
-    not_ready_reason_.store(std::make_shared<const std::string>(std::move(text)));
-  }
   [[nodiscard]] result<void, std::string> bind();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   [[nodiscard]] NodeListeners::SessionCallbacks session_callbacks();
+  [[nodiscard]] client::ConnectionOptions inter_broker_options();
   void on_fatal_error(const std::string& reason);
   [[nodiscard]] runtime::task<void> collect_measurements(MeasureCallback callback);
 
@@ -137,7 +133,7 @@ class Node final : private replicas::Subscriber {
   // Whether the controller listeners are serving. Other brokers need the controller while the local broker is still
   // loading its logs; without their heartbeats, it would fence them all.
   std::atomic<bool> is_controller_serving_{false};
-  std::atomic<std::shared_ptr<const std::string>> not_ready_reason_;
+  StartupStatus status_;
   bool started_ = false;
   bool logs_are_open_ = false;        // all logs are loaded and recovered; required for a clean shutdown
   bool are_logs_unverified_ = false;  // not yet compared with other replicas; prevents a clean shutdown
