@@ -55,6 +55,12 @@ def test_no_broken_links():
     check(not broken, "broken links:\n" + "\n".join(broken))
 
 
+def test_contributing_names_existing_files():
+    paths = re.findall(r"`((?:src|schema|sim|tests|tools|docs|cmake)/[a-z_./]+)`", (ROOT / "CONTRIBUTING.md").read_text())
+    check(paths, "CONTRIBUTING.md names no files")
+    equal([path for path in paths if not (ROOT / path).exists()], [], "missing files")
+
+
 def test_survival_table():
     """Each row of the fault tolerance table in docs/clusters.md refers to an existing test."""
     section = (ROOT / "docs" / "clusters.md").read_text().split("## Fault tolerance")[1].split("\n## ")[0]
