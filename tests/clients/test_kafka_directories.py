@@ -1,6 +1,7 @@
 """Moldau serves the directories in tests/data/vectors/logdirs, which Apache Kafka wrote."""
 import gzip
 import json
+import platform
 import tarfile
 import time
 
@@ -11,7 +12,7 @@ from tests.harness.checks import check
 from tests.harness.node import DATA, Node
 
 LOGDIRS = DATA / "vectors" / "logdirs"
-FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
+FAKETIME = f"/usr/lib/{platform.machine()}-linux-gnu/faketime/libfaketimeMT.so.1"
 
 
 def at_time(milliseconds):

@@ -16,14 +16,14 @@ from tests.harness.node import moldau_binary
 
 pytestmark = pytest.mark.campaign("the release build links Debian's libraries")
 
-C_LIBRARY = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2"}
+C_LIBRARY = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
 
 
 def bare_root(world):
     """Returns a directory with only the archive's contents and the C library, not even a shell."""
     root = world.directory / "bare"
     if not root.exists():
-        with tarfile.open(world.package("moldau-*-linux-x86_64.tar.gz", "archive")) as archive:
+        with tarfile.open(world.package("moldau-*-linux-*.tar.gz", "archive")) as archive:
             archive.extractall(root)
         next(root.glob("moldau-*")).rename(root / "moldau")
         (root / "etc").mkdir()

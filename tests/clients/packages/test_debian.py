@@ -21,7 +21,7 @@ def test_content(world):
     """The package contains the binary, the systemd unit, the configuration, the documentation, alert rules and shell
     completions.
     """
-    package = world.package("moldau_*_amd64.deb", "deb")
+    package = world.package("moldau_*.deb", "deb")
     files = set(re.findall(r" \./(\S*[^/\s])$", run("dpkg-deb", "--contents", package), re.M))
     help_text = run(moldau_binary(), "--help").split("Subcommands:\n")[1].split("\n\n")[0]
     commands = re.findall(r"^  ([a-z-]+) ", help_text, re.M)
@@ -41,7 +41,7 @@ def test_content(world):
 def test_completes(world):
     """bash completes commands and options."""
     unpacked = world.directory / "deb"
-    run("dpkg-deb", "--extract", world.package("moldau_*_amd64.deb", "deb"), unpacked)
+    run("dpkg-deb", "--extract", world.package("moldau_*.deb", "deb"), unpacked)
     run("man", "--warnings", "--local-file", unpacked / "usr/share/man/man1/moldau-topic.1.gz")
     script = (f'source {unpacked}/usr/share/bash-completion/completions/moldau\n'
               'COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))\n'
@@ -106,7 +106,7 @@ def build_upgrade(world, package):
 @pytest.mark.campaign("bootstrapping Debian takes minutes")
 def test_package_lifecycle(world):
     """Install, start, upgrade, remove and purge on a clean Debian system."""
-    debian, package = Debian(world), world.package("moldau_*_amd64.deb", "deb")
+    debian, package = Debian(world), world.package("moldau_*.deb", "deb")
     debian.install(package)
     check("moldau" in debian.run("getent", "passwd", "moldau"), "there is no user moldau")
     configuration, data = debian.root / CONFIGURATION, debian.root / "var/lib/moldau"
