@@ -15,18 +15,25 @@ export const session = {};
 export async function callApi(path, { method = "GET", body, signal } = {}) {
   let response;
   try {
-    response = await fetch(`api/${path}`, { method, signal, headers: { "X-Moldau": "1" }, body: body && JSON.stringify(body) });
+    response = await fetch(`api/${path}`, {
+      method,
+      signal,
+      headers: { "X-Moldau": "1" },
+      body: body && JSON.stringify(body),
+    });
   } catch (error) {
     if (error.name === "AbortError") throw error;
     throw new ApiError(0, "The node is not responding.", "The page will reconnect automatically.");
   }
   const payload = await response.json().catch(() => ({ error: `The node returned HTTP status ${response.status}.` }));
   if (response.status === 401 && path !== "login") dispatchEvent(new Event("login-ended"));
-  if (!response.ok) throw new ApiError(response.status, sentence(payload.error), payload.advice && sentence(payload.advice));
+  if (!response.ok)
+    throw new ApiError(response.status, sentence(payload.error), payload.advice && sentence(payload.advice));
   return payload;
 }
 
-export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]( \([A-Z_]+\))?$/.test(text) ? "" : ".");
+export const sentence = (text) =>
+  text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]( \([A-Z_]+\))?$/.test(text) ? "" : ".");
 
 /** Polls `path`, waiting `intervalMs` after each response. `refresh` polls immediately. On error, the last data is kept. */
 export function usePolling(path, intervalMs) {

@@ -52,7 +52,8 @@ function Page() {
   const [error, setError] = useState();
   const [route, setRoute] = useState(currentRoute());
   const [otherTheme, changeTheme] = useTheme();
-  const loadSession = () => callApi("session").then((found) => (Object.assign(sharedSession, found), setSession(found), setError()), setError);
+  const loadSession = () =>
+    callApi("session").then((found) => (Object.assign(sharedSession, found), setSession(found), setError()), setError);
   useEffect(() => {
     const onHashChange = () => (setRoute(currentRoute()), scrollTo(0, 0));
     const end = () => setSession((last) => last && { ...last, user: null });
@@ -73,7 +74,8 @@ function Page() {
   if (session.needs_login && !session.user) return html`<${Login} onDone=${loadSession} />`;
   const logOut = () => callApi("login", { method: "DELETE" }).then(loadSession);
   const View = views[section]?.[name === undefined ? 0 : 1] ?? Overview;
-  const link = (target, text) => html`<a href=${to(...(target ? [target] : []))} aria-current=${section === target ? "page" : null}>${text}</a>`;
+  const link = (target, text) =>
+    html`<a href=${to(...(target ? [target] : []))} aria-current=${section === target ? "page" : null}>${text}</a>`;
   return html`<a class="skip" href="#main" onClick=${(e) => (e.preventDefault(), document.querySelector("main").focus())}>Skip to content</a>
     <header><nav aria-label="Sections">
       <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Moldau</a>

@@ -6,14 +6,16 @@ import { session } from "./api.js";
 
 export const html = htm.bind(h);
 export const to = (...parts) => `#/${parts.map(encodeURIComponent).join("/")}`;
-export const toRecord = (topic, partition, offset) => `${to("topics", topic, "records")}?from=offset&at=${offset}&partitions=${partition}`;
+export const toRecord = (topic, partition, offset) =>
+  `${to("topics", topic, "records")}?from=offset&at=${offset}&partitions=${partition}`;
 
 /** Shows an error and its advice, if there is an error. */
 export function ErrorMessage({ error }) {
   if (!error) return null;
   return html`<p class="trouble" role="alert"><b>${error.message}</b> ${error.advice}</p>`;
 }
-export const Loading = ({ error }) => (error ? html`<${ErrorMessage} error=${error} />` : html`<p class="quiet" role="status">Loading …</p>`);
+export const Loading = ({ error }) =>
+  error ? html`<${ErrorMessage} error=${error} />` : html`<p class="quiet" role="status">Loading …</p>`;
 
 export function Figure({ name, value, children }) {
   return html`<div class="figure"><dt>${name}</dt><dd>${value}${children}</dd></div>`;
@@ -28,7 +30,9 @@ export function Tabs({ label, path, tabs, current }) {
 export function Spark({ values, label }) {
   if (values.length < 2) return null;
   const top = Math.max(...values, 1e-9) * 1.25; // headroom, so that a flat line does not look like a border
-  const points = values.map((v, i) => `${((i / (values.length - 1)) * 100).toFixed(1)},${(23 - (v / top) * 22).toFixed(1)}`).join(" ");
+  const points = values
+    .map((v, i) => `${((i / (values.length - 1)) * 100).toFixed(1)},${(23 - (v / top) * 22).toFixed(1)}`)
+    .join(" ");
   return html`<svg class="spark" viewBox="0 0 100 24" preserveAspectRatio="none" role="img" aria-label=${label}><polyline points=${points} /></svg>`;
 }
 
@@ -107,7 +111,11 @@ export function Command({ text }) {
   const copy = async () => {
     // The Clipboard API is unavailable to remote pages served over plain HTTP.
     getSelection().selectAllChildren(code.current);
-    const isCopied = (await navigator.clipboard?.writeText(command(text)).then(() => true, () => false)) || document.execCommand("copy");
+    const isCopied =
+      (await navigator.clipboard?.writeText(command(text)).then(
+        () => true,
+        () => false,
+      )) || document.execCommand("copy");
     setOutcome(isCopied ? "Copied" : "Press Ctrl+C");
     setTimeout(setOutcome, 3000);
   };
@@ -118,8 +126,15 @@ export function Command({ text }) {
 export const IfWritable = ({ children }) => (session.read_only ? null : children);
 
 const unlisted = {
-  topic: ["moldau.durable.acks", "moldau.schedule.target", "moldau.schedule.delay.ms", "moldau.schedule.priorities", "moldau.schedule.group",
-    "moldau.schedule.max.ahead.records", "moldau.schedule.retention.ms"],
+  topic: [
+    "moldau.durable.acks",
+    "moldau.schedule.target",
+    "moldau.schedule.delay.ms",
+    "moldau.schedule.priorities",
+    "moldau.schedule.group",
+    "moldau.schedule.max.ahead.records",
+    "moldau.schedule.retention.ms",
+  ],
   group: ["moldau.share.order", "moldau.share.retry.backoff.ms", "moldau.share.retry.backoff.max.ms"],
 };
 
@@ -130,23 +145,34 @@ export function Settings({ settings, own, onChange: change }) {
   const [hidesDefaults, setHidesDefaults] = useState(false);
   const [edited, setEdited] = useState();
   const [isAdding, setAdding] = useState(false);
-  const shown = Object.entries(settings).filter(([name, s]) => name.includes(search) && (!hidesDefaults || s.source !== "default")).sort(([a], [b]) => (a < b ? -1 : 1));
+  const shown = Object.entries(settings)
+    .filter(([name, s]) => name.includes(search) && (!hidesDefaults || s.source !== "default"))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
   return html`<div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a setting" />
       <label><input type="checkbox" checked=${hidesDefaults} onInput=${(e) => setHidesDefaults(e.target.checked)} /> Hide defaults</label>
       ${onChange && html`<span class="rest" /><button class="plain" onClick=${() => setAdding(true)}>Add setting</button>`}</div>
     <div class="wide"><table>
       <thead><tr><th scope="col">Setting</th><th scope="col">Value</th><th scope="col">Source</th>${onChange && html`<td />`}</tr></thead>
-      <tbody>${shown.map(([name, { value, source }]) => html`<tr key=${name} class=${source === "default" ? "default" : ""}>
+      <tbody>${shown.map(
+        ([name, { value, source }]) => html`<tr key=${name} class=${source === "default" ? "default" : ""}>
         <th scope="row">${name}</th><td class="value">${value ?? "–"}</td><td>${source}</td>
-        ${onChange && html`<td class="end"><button class="plain small" aria-label="Change ${name}" onClick=${() => setEdited(name)}>Change</button></td>`}</tr>`)}
+        ${onChange && html`<td class="end"><button class="plain small" aria-label="Change ${name}" onClick=${() => setEdited(name)}>Change</button></td>`}</tr>`,
+      )}
       </tbody></table></div>
     ${shown.length === 0 && html`<p class="quiet">No matching settings.</p>`}
-    ${isAdding && html`<${Dialog} title="Add setting" action="Save" onClose=${() => setAdding(false)} onSubmit=${({ name, value }) => onChange(name, value)}>
+    ${
+      isAdding &&
+      html`<${Dialog} title="Add setting" action="Save" onClose=${() => setAdding(false)} onSubmit=${({ name, value }) => onChange(name, value)}>
       <${Field} label="Setting" hint="Moldau-specific settings are listed only once they are set."><input name="name" list="unlisted" required autofocus /><//>
       <datalist id="unlisted">${unlisted[own].map((name) => html`<option value=${name} />`)}</datalist>
-      <${Field} label="Value"><input name="value" /><//><//>`}
-    ${edited && settings[edited] && html`<${Dialog} title=${edited} action="Save" onClose=${() => setEdited()} onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}>
+      <${Field} label="Value"><input name="value" /><//><//>`
+    }
+    ${
+      edited &&
+      settings[edited] &&
+      html`<${Dialog} title=${edited} action="Save" onClose=${() => setEdited()} onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}>
       <${Field} label="Value"><input name="value" defaultValue=${settings[edited].value ?? ""} autofocus /><//>
       ${settings[edited].source === own && html`<label><input type="checkbox" name="reset" /> Reset to default</label>`}
-    <//>`}`;
+    <//>`
+    }`;
 }

@@ -3,13 +3,15 @@ import { sentence } from "./api.js";
 import { html, to, toRecord } from "./components.js";
 
 export function Findings({ findings, isOpen }) {
-  return html`<ul class="findings">${findings.map((f) => html`<li class=${f.severity}><details open=${isOpen || f.severity === "critical"}>
+  return html`<ul class="findings">${findings.map(
+    (f) => html`<li class=${f.severity}><details open=${isOpen || f.severity === "critical"}>
       <summary><b>${f.severity}</b> ${f.summary}</summary>
       <ul>${f.evidence.map((line) => html`<li>${line}</li>`)}</ul>
       ${f.cure.map((line) => html`<p class="cure">→ ${line}</p>`)}
       ${f.offset != null ? html`<a href=${toRecord(f.topic, f.partition, f.offset)}>View record</a> ` : f.topic && html`<a href=${to("topics", f.topic)}>View topic ${f.topic}</a> `}
       ${f.group && !isOpen && html`<a href=${to("groups", f.group)}>View group ${f.group}</a>`}
-    </details></li>`)}</ul>`;
+    </details></li>`,
+  )}</ul>`;
 }
 
 const maxShownNames = 5;

@@ -3,7 +3,8 @@ const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
 
 export const count = (n) => (n == null ? "?" : whole.format(n));
-export const brief = (n) => (n == null ? "?" : n < 10 && n % 1 ? n.toFixed(1) : n < 10_000 ? whole.format(n) : short.format(n));
+export const brief = (n) =>
+  n == null ? "?" : n < 10 && n % 1 ? n.toFixed(1) : n < 10_000 ? whole.format(n) : short.format(n);
 export const measured = (n) => (n == null ? "–" : brief(n));
 export const plural = (n, word) => `${count(n)} ${word}${n === 1 ? "" : "s"}`;
 
@@ -20,7 +21,8 @@ export function duration(seconds) {
   if (seconds == null) return "–";
   const whole = Math.floor(seconds);
   if (whole < 60) return `${whole} s`;
-  const [size, unit, smaller, next] = whole < 3600 ? [60, "m", 1, "s"] : whole < 86400 ? [3600, "h", 60, "m"] : [86400, "d", 3600, "h"];
+  const [size, unit, smaller, next] =
+    whole < 3600 ? [60, "m", 1, "s"] : whole < 86400 ? [3600, "h", 60, "m"] : [86400, "d", 3600, "h"];
   return `${Math.floor(whole / size)}${unit} ${Math.floor((whole % size) / smaller)}${next}`;
 }
 
@@ -32,5 +34,7 @@ export function time(ms) {
   if (ms == null) return "–";
   const t = new Date(ms);
   const clock = `${pad(t.getHours())}:${pad(t.getMinutes())}:${pad(t.getSeconds())}.${pad(t.getMilliseconds(), 3)}`;
-  return t.toDateString() === new Date().toDateString() ? clock : `${t.getFullYear()}-${pad(t.getMonth() + 1)}-${pad(t.getDate())} ${clock}`;
+  return t.toDateString() === new Date().toDateString()
+    ? clock
+    : `${t.getFullYear()}-${pad(t.getMonth() + 1)}-${pad(t.getDate())} ${clock}`;
 }

@@ -1,12 +1,30 @@
 import { useState } from "./vendor/hooks.js";
 import { callApi, session, usePolling } from "./api.js";
 import { Findings } from "./findings.js";
-import { Command, Dialog, Field, Figure, Search, Settings, Tabs, ErrorMessage, Loading, IfWritable, command, html, to, toRecord } from "./components.js";
+import {
+  Command,
+  Dialog,
+  Field,
+  Figure,
+  Search,
+  Settings,
+  Tabs,
+  ErrorMessage,
+  Loading,
+  IfWritable,
+  command,
+  html,
+  to,
+  toRecord,
+} from "./components.js";
 import { brief, count, duration, plural, state, time } from "./format.js";
 
 const causes = {
-  joined: "joined", left: "left", "came back": "rejoined as a new member after restarting or being removed",
-  "poll timeout": "exceeded max.poll.interval.ms", unchanged: "a subscription changed, or partitions were added",
+  joined: "joined",
+  left: "left",
+  "came back": "rejoined as a new member after restarting or being removed",
+  "poll timeout": "exceeded max.poll.interval.ms",
+  unchanged: "a subscription changed, or partitions were added",
 };
 
 const hostName = (host) => host.replace(/^\//, ""); // Kafka formats hosts as /127.0.0.1
@@ -74,9 +92,11 @@ export function Groups() {
     <div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a group" /></div>
     <div class="wide"><table>
       <thead><tr><th scope="col">Group</th><th scope="col" class="extra">State</th><th scope="col" class="number extra">Members</th><th scope="col" class="extra">Topics</th><th scope="col" class="number">Lag</th><th scope="col" class="number">Time lag</th></tr></thead>
-      <tbody>${shown.slice(0, 500).map((g, i) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
+      <tbody>${shown.slice(0, 500).map(
+        (g, i) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
         <td class="extra">${state(g.state)}</td><td class="number extra">${brief(g.members)}</td><td class="cut extra">${g.topics.join(", ")}</td><td class="number">${brief(g.lag)}</td>
-        <td class="number">${g.lag === 0 ? "0 s" : i < maxTimeLagRows ? html`<${LagTime} group=${g.group} />` : ""}</td></tr>`)}</tbody></table></div>
+        <td class="number">${g.lag === 0 ? "0 s" : i < maxTimeLagRows ? html`<${LagTime} group=${g.group} />` : ""}</td></tr>`,
+      )}</tbody></table></div>
     <p class="quiet" role="status">${shown.length ? plural(shown.length, "group") : data.length ? "No matching groups." : `${noGroup()} Try: ${command("moldau consume TOPIC --group NAME")}`}</p>`;
 }
 
@@ -102,8 +122,11 @@ function ResetOffsets({ group, onClose }) {
       ${(to_ === "offset" || to_ === "by") && html`<${Field} label=${to_ === "by" ? "Records" : "Offset"} hint=${to_ === "by" && "For example, 10 to skip ahead or -10 to rewind."}><input name="value" type="number" required /><//>`}
       <${Field} label="Topic" hint="For example, orders or orders:0,2. Leave empty for all of the group's topics."><input name="topic" /><//>
     </div>
-    ${plan && html`<div class="wide"><table><thead><tr><th scope="col">Topic</th><th scope="col" class="number">Partition</th><th scope="col" class="number">Current offset</th><th scope="col" class="number">New offset</th></tr></thead>
-      <tbody>${plan.map((m) => html`<tr><td>${m.topic}</td><td class="number">${m.partition}</td><td class="number">${m.before ?? "–"}</td><td class="number">${m.after}</td></tr>`)}</tbody></table></div>`}
+    ${
+      plan &&
+      html`<div class="wide"><table><thead><tr><th scope="col">Topic</th><th scope="col" class="number">Partition</th><th scope="col" class="number">Current offset</th><th scope="col" class="number">New offset</th></tr></thead>
+      <tbody>${plan.map((m) => html`<tr><td>${m.topic}</td><td class="number">${m.partition}</td><td class="number">${m.before ?? "–"}</td><td class="number">${m.after}</td></tr>`)}</tbody></table></div>`
+    }
   <//>`;
 }
 
@@ -117,23 +140,36 @@ const rangesPerPartition = 10;
 /** A share group's first in-flight records in each partition. */
 function InFlight({ partitions, memberName }) {
   const known = partitions.filter((p) => p.in_flight);
-  const ranges = known.flatMap((p) => p.in_flight.ranges.slice(0, rangesPerPartition).map((range) => ({ ...range, topic: p.topic, partition: p.partition })));
+  const ranges = known.flatMap((p) =>
+    p.in_flight.ranges
+      .slice(0, rangesPerPartition)
+      .map((range) => ({ ...range, topic: p.topic, partition: p.partition })),
+  );
   const byKey = sum(known.map((p) => p.in_flight.waiting_for_key));
   const notListed = sum(known.map((p) => p.in_flight.records)) - byKey - sum(ranges.map((r) => r.last - r.first + 1));
   return html`<section class="card in-flight"><h2>In flight</h2>
-    ${ranges.length === 0 ? html`<p class="quiet">No records are in flight.</p>` : html`<div class="scrolls"><table>
+    ${
+      ranges.length === 0
+        ? html`<p class="quiet">No records are in flight.</p>`
+        : html`<div class="scrolls"><table>
       <thead><tr><th scope="col">Records</th><th scope="col" class="number extra">Deliveries</th><th scope="col">State</th><th scope="col">Member</th></tr></thead>
-      <tbody>${ranges.map((r) => html`<tr key=${`${r.topic}:${r.partition}:${r.first}`}>
+      <tbody>${ranges.map(
+        (r) => html`<tr key=${`${r.topic}:${r.partition}:${r.first}`}>
         <th scope="row"><a href=${toRecord(r.topic, r.partition, r.first)}>${r.topic}-${r.partition}@${r.first}${r.last > r.first && `..${r.last}`}</a></th>
-        <td class="number extra">${r.deliveries}</td><td class=${r.state === "given up" ? "warning" : ""}>${rangeState(r)}</td><td>${memberName(r.member)}</td></tr>`)}</tbody></table></div>`}
+        <td class="number extra">${r.deliveries}</td><td class=${r.state === "given up" ? "warning" : ""}>${rangeState(r)}</td><td>${memberName(r.member)}</td></tr>`,
+      )}</tbody></table></div>`
+    }
     ${notListed > 0 && html`<p class="quiet">And ${count(notListed)} more.</p>`}
     ${byKey > 0 && html`<p class="quiet">Waiting for an earlier record with the same key: ${count(byKey)}</p>`}</section>`;
 }
 
 function Rebalances({ rebalances, isKnown }) {
   return html`<section class="card"><h2>Rebalances in the last ten minutes</h2>
-    ${rebalances.length ? html`<ul>${rebalances.map((r) => html`<li>${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${hostName(r.host)} `}${causes[r.cause]}${r.times > 1 && `: ${r.times} rebalances since ${time(r.since)}`}</li>`)}</ul>`
-      : html`<p class="quiet">${isKnown ? "None." : "Checking …"}</p>`}</section>`;
+    ${
+      rebalances.length
+        ? html`<ul>${rebalances.map((r) => html`<li>${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${hostName(r.host)} `}${causes[r.cause]}${r.times > 1 && `: ${r.times} rebalances since ${time(r.since)}`}</li>`)}</ul>`
+        : html`<p class="quiet">${isKnown ? "None." : "Checking …"}</p>`
+    }</section>`;
 }
 
 /** Offsets and lag by partition. In a share group, a partition has no single owner. */
@@ -142,10 +178,14 @@ function Positions({ partitions, isShared, memberName }) {
     <thead><tr><th scope="col">Topic</th><th scope="col" class="number">Partition</th><th scope="col" class="number extra">${isShared ? "Start offset" : "Committed"}</th><th scope="col" class="number extra">End offset</th>
       <th scope="col" class="number">Lag</th><th scope="col" class="number">Time lag</th><th scope="col" class="number extra">Retention left</th>
       ${isShared ? html`<th scope="col" class="number extra">In flight</th>` : html`<th scope="col" class="extra">Consumer</th>`}</tr></thead>
-    <tbody>${partitions.map((p) => html`<tr key=${`${p.topic}:${p.partition}`}><th scope="row"><a href=${to("topics", p.topic)}>${p.topic}</a></th><td class="number">${p.partition}</td>
+    <tbody>${partitions.map(
+      (
+        p,
+      ) => html`<tr key=${`${p.topic}:${p.partition}`}><th scope="row"><a href=${to("topics", p.topic)}>${p.topic}</a></th><td class="number">${p.partition}</td>
       <td class="number extra">${p.committed == null ? "–" : count(p.committed)}</td><td class="number extra">${count(p.end)}</td><td class="number">${p.lag == null ? "–" : count(p.lag)}</td>
       <td class="number">${duration(p.lag_seconds)}</td><td class="number extra ${p.seconds_to_loss < 3600 ? "critical" : ""}">${duration(p.seconds_to_loss)}</td>
-      ${isShared ? html`<td class="number extra">${p.in_flight ? count(p.in_flight.records) : "–"}</td>` : html`<td class="cut extra">${memberName(p.member)}</td>`}</tr>`)}</tbody></table></div>`;
+      ${isShared ? html`<td class="number extra">${p.in_flight ? count(p.in_flight.records) : "–"}</td>` : html`<td class="cut extra">${memberName(p.member)}</td>`}</tr>`,
+    )}</tbody></table></div>`;
 }
 
 export function Group({ name, tab = "partitions" }) {
@@ -178,9 +218,15 @@ export function Group({ name, tab = "partitions" }) {
     ${deadLetterTopic && html`<p>Dead letters are written to <a href=${to("topics", deadLetterTopic, "dead-letters")}>${deadLetterTopic}</a>.</p>`}
     ${findings.length > 0 && html`<section class="card"><${Findings} findings=${findings} isOpen /></section>`}
     <${Tabs} label="Group sections" path=${["groups", name]} tabs=${{ partitions: "Partitions", settings: "Settings" }} current=${tab} />
-    ${tab === "partitions" && html`<${Positions} partitions=${data.partitions} isShared=${isShared} memberName=${memberName} />
-      ${isShared ? html`<${InFlight} partitions=${data.partitions} memberName=${memberName} />`
-        : html`<${Rebalances} rebalances=${merged(doctor.data?.rebalances[name] ?? [])} isKnown=${!!doctor.data} />`}`}
+    ${
+      tab === "partitions" &&
+      html`<${Positions} partitions=${data.partitions} isShared=${isShared} memberName=${memberName} />
+      ${
+        isShared
+          ? html`<${InFlight} partitions=${data.partitions} memberName=${memberName} />`
+          : html`<${Rebalances} rebalances=${merged(doctor.data?.rebalances[name] ?? [])} isKnown=${!!doctor.data} />`
+      }`
+    }
     ${tab === "settings" && (settings.data ? html`<${Settings} settings=${settings.data} own="group" onChange=${change} />` : html`<${Loading} error=${settings.error} />`)}
     <${Command} text=${`moldau group describe ${name}`} />
     ${isResetting && html`<${ResetOffsets} group=${name} onClose=${() => (setResetting(false), refresh())} />`}`;

@@ -9,7 +9,10 @@ import { brief, bytes, count, measured, plural } from "./format.js";
 const order = { critical: 0, warning: 1, notice: 2 };
 
 function Doctor({ doctor }) {
-  if (!doctor.data) return doctor.error ? html`<${ErrorMessage} error=${doctor.error} />` : html`<p class="quiet" role="status">Running diagnostics …</p>`;
+  if (!doctor.data)
+    return doctor.error
+      ? html`<${ErrorMessage} error=${doctor.error} />`
+      : html`<p class="quiet" role="status">Running diagnostics …</p>`;
   const found = [...doctor.data.findings].sort((a, b) => order[a.severity] - order[b.severity]);
   const skipped = doctor.data.not_examined;
   return html`${found.length === 0 && html`<p class=${skipped.length ? "" : "good"}>Healthy${skipped.length > 0 && ", as far as could be examined"}: no problems found.</p>`}
@@ -52,16 +55,26 @@ export function Overview() {
   const underReplicated = partitions.filter((p) => p.isr.length < p.replicas.length).length;
   const rates = userTopics.map((t) => rateOf(t.topic)).filter((r) => r != null);
   const rate = userTopics.length > 0 && rates.length === 0 ? null : rates.reduce((a, b) => a + b, 0);
-  const busiest = userTopics.filter((t) => rateOf(t.topic) > 0).sort((a, b) => rateOf(b.topic) - rateOf(a.topic)).slice(0, 5);
-  const lagging = (groups.data ?? []).filter((g) => g.lag > 0).sort((a, b) => b.lag - a.lag).slice(0, 5);
+  const busiest = userTopics
+    .filter((t) => rateOf(t.topic) > 0)
+    .sort((a, b) => rateOf(b.topic) - rateOf(a.topic))
+    .slice(0, 5);
+  const lagging = (groups.data ?? [])
+    .filter((g) => g.lag > 0)
+    .sort((a, b) => b.lag - a.lag)
+    .slice(0, 5);
   const sizes = partitions.map((p) => p.size_bytes).filter((s) => s != null); // may be hidden by ACLs
   const size = partitions.length > 0 && sizes.length === 0 ? null : sizes.reduce((a, b) => a + b, 0);
   const urgent = (doctor.data?.findings ?? []).filter((f) => f.severity === "critical").length;
-  const [tone, verdict] = offline ? ["critical", `${plural(offline, "partition")} without a leader`]
-    : underReplicated ? ["warning", `${plural(underReplicated, "under-replicated partition")}`]
-    : urgent ? ["critical", `All partitions are online, but the doctor has found ${plural(urgent, "critical problem")}`]
-    : partitions.length === 0 ? ["", "There are no topics yet"]
-    : ["good", "All partitions are online"];
+  const [tone, verdict] = offline
+    ? ["critical", `${plural(offline, "partition")} without a leader`]
+    : underReplicated
+      ? ["warning", `${plural(underReplicated, "under-replicated partition")}`]
+      : urgent
+        ? ["critical", `All partitions are online, but the doctor has found ${plural(urgent, "critical problem")}`]
+        : partitions.length === 0
+          ? ["", "There are no topics yet"]
+          : ["good", "All partitions are online"];
   const isExamined = offline || underReplicated || doctor.data || doctor.error;
   return html`<h1>Overview</h1>
     <${ErrorMessage} error=${topics.error ?? cluster.error} />
@@ -78,12 +91,24 @@ export function Overview() {
     <section class="card"><h2>Doctor findings</h2><${Doctor} doctor=${doctor} /></section>
     <div class="halves">
       <section class="card"><h2>Busiest topics</h2>
-        ${busiest.length ? html`<div class="scrolls"><table><tbody>${busiest.map((t) => html`<tr key=${t.topic}><th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
-          <td><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td><td class="number">${brief(rateOf(t.topic))}/s</td></tr>`)}</tbody></table></div>` : html`<p class="quiet">${rate == null ? "Measuring …" : "No records are being produced."}</p>`}
+        ${
+          busiest.length
+            ? html`<div class="scrolls"><table><tbody>${busiest.map(
+                (t) => html`<tr key=${t.topic}><th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
+          <td><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td><td class="number">${brief(rateOf(t.topic))}/s</td></tr>`,
+              )}</tbody></table></div>`
+            : html`<p class="quiet">${rate == null ? "Measuring …" : "No records are being produced."}</p>`
+        }
       </section>
       <section class="card"><h2>Lagging groups</h2><${ErrorMessage} error=${groups.error} />
-        ${lagging.length ? html`<div class="scrolls"><table><tbody>${lagging.map((g) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
-          <td class="number">${plural(g.lag, "record")}</td><td class="number"><${LagTime} group=${g.group} /></td></tr>`)}</tbody></table></div>` : html`<p class="quiet">${groups.data?.length === 0 ? noGroup() : groups.data?.some((g) => g.lag == null) ? "The lag of some groups is unknown." : groups.data ? "All groups are caught up." : !groups.error && "Loading …"}</p>`}
+        ${
+          lagging.length
+            ? html`<div class="scrolls"><table><tbody>${lagging.map(
+                (g) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
+          <td class="number">${plural(g.lag, "record")}</td><td class="number"><${LagTime} group=${g.group} /></td></tr>`,
+              )}</tbody></table></div>`
+            : html`<p class="quiet">${groups.data?.length === 0 ? noGroup() : groups.data?.some((g) => g.lag == null) ? "The lag of some groups is unknown." : groups.data ? "All groups are caught up." : !groups.error && "Loading …"}</p>`
+        }
       </section>
     </div>`;
 }

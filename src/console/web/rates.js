@@ -41,5 +41,7 @@ export function hotPartition(weights) {
   const total = sum(weights);
   if (weights.length < 2 || total <= 0) return null;
   const share = Math.max(...weights) / total;
-  return share >= Math.min(0.9, 3 / weights.length) && total >= 10 ? { partition: weights.indexOf(Math.max(...weights)), share } : null;
+  return share >= Math.min(0.9, 3 / weights.length) && total >= 10
+    ? { partition: weights.indexOf(Math.max(...weights)), share }
+    : null;
 }

@@ -15,7 +15,12 @@ function hex(data) {
   for (let i = 0; i < data.length; i += 16) {
     const row = [...data.slice(i, i + 16)];
     const text = row.map((b) => (b > 31 && b < 127 ? String.fromCharCode(b) : ".")).join("");
-    rows.push(`${i.toString(16).padStart(6, "0")}  ${row.map((b) => b.toString(16).padStart(2, "0")).join(" ").padEnd(47)}  ${text}`);
+    rows.push(
+      `${i.toString(16).padStart(6, "0")}  ${row
+        .map((b) => b.toString(16).padStart(2, "0"))
+        .join(" ")
+        .padEnd(47)}  ${text}`,
+    );
   }
   return rows.join("\n");
 }
@@ -24,7 +29,8 @@ function hex(data) {
 function show(holder, part, format) {
   const encoded = holder[`${part}_base64`];
   if (holder[part] == null && encoded == null) return null;
-  if (format === "hex" || encoded != null) return hex(encoded != null ? raw(encoded) : new TextEncoder().encode(holder[part]));
+  if (format === "hex" || encoded != null)
+    return hex(encoded != null ? raw(encoded) : new TextEncoder().encode(holder[part]));
   if (format === "text") return holder[part];
   try {
     return JSON.stringify(JSON.parse(holder[part]), null, 2);
@@ -32,7 +38,11 @@ function show(holder, part, format) {
     return holder[part];
   }
 }
-const brief = (holder, part) => (holder[part] ?? (holder[`${part}_base64`] ? `${bytes(holder[`${part}_size`])} of binary data` : null))?.slice(0, 300);
+const brief = (holder, part) =>
+  (holder[part] ?? (holder[`${part}_base64`] ? `${bytes(holder[`${part}_size`])} of binary data` : null))?.slice(
+    0,
+    300,
+  );
 const id = (r) => `${r.partition}:${r.offset}`;
 
 function Part({ label, holder, part, format }) {
@@ -46,7 +56,8 @@ function Details({ topic, record, format }) {
   const [error, setError] = useState();
   const shown = whole ?? record;
   const maxBytes = whole ? 1 << 20 : 8192;
-  const isTruncated = shown.value_size > maxBytes || shown.key_size > maxBytes || shown.header_count > shown.headers.length;
+  const isTruncated =
+    shown.value_size > maxBytes || shown.key_size > maxBytes || shown.header_count > shown.headers.length;
   const load = async () => {
     try {
       const query = new URLSearchParams({ next: id(record), limit: 1, whole: 1 });
@@ -65,10 +76,14 @@ function Table({ topic, records, format, first }) {
   const [open, setOpen] = useState(first);
   return html`<div class="wide"><table class="records">
     <thead><tr><th scope="col">Time</th><th scope="col" class="number">Partition</th><th scope="col" class="number">Offset</th><th scope="col">Key</th><th scope="col">Value</th></tr></thead>
-    <tbody>${records.map((r) => html`<tr key=${id(r)} class=${open === id(r) ? "open" : ""} onClick=${() => setOpen(open === id(r) ? null : id(r))}>
+    <tbody>${records.map(
+      (
+        r,
+      ) => html`<tr key=${id(r)} class=${open === id(r) ? "open" : ""} onClick=${() => setOpen(open === id(r) ? null : id(r))}>
         <td><button class="sort" aria-expanded=${open === id(r)} aria-label="${time(r.timestamp)}, offset ${r.offset} of partition ${r.partition}">${time(r.timestamp)}</button></td>
         <td class="number">${r.partition}</td><td class="number">${r.offset}</td><td class="cut">${brief(r, "key") ?? html`<i>null</i>`}</td><td class="cut">${brief(r, "value") ?? html`<i>null</i>`}</td></tr>
-      ${open === id(r) && html`<tr class="details"><td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} /></td></tr>`}`)}</tbody></table></div>`;
+      ${open === id(r) && html`<tr class="details"><td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} /></td></tr>`}`,
+    )}</tbody></table></div>`;
 }
 
 const defaultCriteria = { from: "newest", at: "", partitions: "", key: "", value: "", header: "" };
@@ -83,7 +98,9 @@ function parseCriteria(query) {
 }
 function queryOf(criteria) {
   const at = { offset: criteria.at, time: criteria.at && new Date(criteria.at).toISOString() }[criteria.from] ?? "";
-  return String(new URLSearchParams(Object.entries({ ...criteria, at }).filter(([name, value]) => value !== defaultCriteria[name])));
+  return String(
+    new URLSearchParams(Object.entries({ ...criteria, at }).filter(([name, value]) => value !== defaultCriteria[name])),
+  );
 }
 
 const newestFirst = (records) => records.sort((a, b) => b.timestamp - a.timestamp || b.offset - a.offset);
@@ -105,10 +122,14 @@ export function Records({ topic, partitions, query: address }) {
     running.current = new AbortController();
     return running.current.signal;
   };
-  const filters = () => Object.fromEntries(["key", "value", "header"].filter((name) => applied.current?.[name]).map((name) => [name, applied.current[name]]));
+  const filters = () =>
+    Object.fromEntries(
+      ["key", "value", "header"].filter((name) => applied.current?.[name]).map((name) => [name, applied.current[name]]),
+    );
   const chosen = () => (applied.current.partitions === "" ? {} : { partitions: applied.current.partitions });
   const isFiltered = Object.keys(filters()).length > 0;
-  const get = (query, signal) => callApi(`${path}?${new URLSearchParams({ limit: pageSize, ...filters(), ...query })}`, { signal });
+  const get = (query, signal) =>
+    callApi(`${path}?${new URLSearchParams({ limit: pageSize, ...filters(), ...query })}`, { signal });
 
   /** Reads until a page is full or the topic ends. Responses are bounded, so a search may take several requests. */
   const search = async (query, before = emptyResult) => {
@@ -119,12 +140,18 @@ export function Records({ topic, partitions, query: address }) {
     setResult(found);
     const targetCount = found.records.length + pageSize;
     try {
-      for (let next = query; next && found.records.length < targetCount; ) {
+      for (let next = query; next && found.records.length < targetCount;) {
         const response = await get(next, signal);
         const isBack = "before" in response;
-        found = { ...found, ...response, next: found.isBack && !isBack ? found.next : response.next ?? found.next, isBack,
-          scanned: found.scanned + response.scanned, records: [...found.records, ...(isBack ? newestFirst(response.records) : response.records)],
-          isDone: isBack ? response.at_start : response.at_end };
+        found = {
+          ...found,
+          ...response,
+          next: found.isBack && !isBack ? found.next : (response.next ?? found.next),
+          isBack,
+          scanned: found.scanned + response.scanned,
+          records: [...found.records, ...(isBack ? newestFirst(response.records) : response.records)],
+          isDone: isBack ? response.at_start : response.at_end,
+        };
         setResult(found);
         next = found.isDone ? null : isBack ? { before: found.before } : { next: found.next };
       }
@@ -137,7 +164,9 @@ export function Records({ topic, partitions, query: address }) {
   const start = (newCriteria) => {
     applied.current = newCriteria;
     setFollowing(false);
-    const from = { start: "start", offset: `@${newCriteria.at}`, time: String(new Date(newCriteria.at).getTime()) }[newCriteria.from];
+    const from = { start: "start", offset: `@${newCriteria.at}`, time: String(new Date(newCriteria.at).getTime()) }[
+      newCriteria.from
+    ];
     search(from ? { ...chosen(), from } : chosen());
   };
   const submit = (event) => {
@@ -163,8 +192,19 @@ export function Records({ topic, partitions, query: address }) {
       while (!signal.aborted) {
         try {
           const response = await get({ wait_ms: 10_000, limit: 500, ...where }, signal);
-          if (where.limit) setResult({ ...emptyResult, ...response, records: newestFirst(response.records), isBack: true, isDone: response.at_start });
-          else if (response.records.length) setResult((last) => ({ ...last, records: [...newestFirst(response.records), ...last.records].slice(0, maxShown) }));
+          if (where.limit)
+            setResult({
+              ...emptyResult,
+              ...response,
+              records: newestFirst(response.records),
+              isBack: true,
+              isDone: response.at_start,
+            });
+          else if (response.records.length)
+            setResult((last) => ({
+              ...last,
+              records: [...newestFirst(response.records), ...last.records].slice(0, maxShown),
+            }));
           where = { next: response.next };
           setError();
         } catch (failure) {
@@ -183,7 +223,10 @@ export function Records({ topic, partitions, query: address }) {
     applied.current = criteria;
     setFollowing(!isFollowing);
   };
-  const first = applied.current?.from === "offset" && applied.current.partitions !== "" ? `${applied.current.partitions}:${applied.current.at}` : undefined;
+  const first =
+    applied.current?.from === "offset" && applied.current.partitions !== ""
+      ? `${applied.current.partitions}:${applied.current.at}`
+      : undefined;
   const set = (name) => (event) => setCriteria({ ...criteria, [name]: event.target.value });
   const more = () => search(result.isBack ? { before: result.before } : { next: result.next }, result);
   const searched = isFiltered ? ` Searched ${plural(result.scanned, "record")}.` : "";
@@ -202,8 +245,16 @@ export function Records({ topic, partitions, query: address }) {
     </form>
     <${ErrorMessage} error=${error} />
     ${result.records.length > 0 && html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} />`}
-    <p class="quiet" role="status">${isFollowing ? "New records appear at the top." : isBusy ? `Reading …${searched}`
-      : result.records.length === 0 ? (isFiltered ? `No records match.${searched}` : "No records found.")
-      : `${plural(result.records.length, "record")}.${searched}${result.isDone ? (result.isBack ? " Reached the beginning of the topic." : " Reached the end of the topic.") : ""}`}
+    <p class="quiet" role="status">${
+      isFollowing
+        ? "New records appear at the top."
+        : isBusy
+          ? `Reading …${searched}`
+          : result.records.length === 0
+            ? isFiltered
+              ? `No records match.${searched}`
+              : "No records found."
+            : `${plural(result.records.length, "record")}.${searched}${result.isDone ? (result.isBack ? " Reached the beginning of the topic." : " Reached the end of the topic.") : ""}`
+    }
       ${!isBusy && !isFollowing && !result.isDone && html` <button class="plain small" onClick=${more}>${result.isBack ? "Older records" : "Newer records"}</button>`}</p>`;
 }

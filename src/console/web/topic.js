@@ -2,7 +2,19 @@ import { useState } from "./vendor/hooks.js";
 import { callApi, usePolling } from "./api.js";
 import { TopicGroups } from "./groups.js";
 import { DeadLetters, isDeadLetterTopic } from "./dead_letters.js";
-import { Dialog, Field, Figure, Settings, Spread, Tabs, ErrorMessage, Loading, IfWritable, html, to } from "./components.js";
+import {
+  Dialog,
+  Field,
+  Figure,
+  Settings,
+  Spread,
+  Tabs,
+  ErrorMessage,
+  Loading,
+  IfWritable,
+  html,
+  to,
+} from "./components.js";
 import { updateRates, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
 import { Schedule } from "./schedule.js";
@@ -16,11 +28,13 @@ function Partitions({ topic }) {
   return html`<div class="wide"><table>
     <thead><tr><th scope="col" class="number">Partition</th><th scope="col" class="number">Leader</th><th scope="col" class="extra">Replicas</th><th scope="col" class="extra">ISR</th>
       <th scope="col" class="number extra">Start offset</th><th scope="col" class="number">End offset</th><th scope="col" class="number">Per second</th><th scope="col" class="number">Size</th></tr></thead>
-    <tbody>${topic.partitions.map((p) => html`<tr key=${p.partition}>
+    <tbody>${topic.partitions.map(
+      (p) => html`<tr key=${p.partition}>
       <th scope="row" class="number">${p.partition}</th><td class="number ${p.leader == null ? "critical" : ""}">${p.leader ?? "none"}</td>
       <td class="extra">${p.replicas.join(", ")}</td><td class="extra ${p.isr.length < p.replicas.length ? "warning" : ""}">${p.isr.join(", ")}</td>
       <td class="number extra">${count(p.start_offset)}</td><td class="number">${count(p.end_offset)}</td>
-      <td class="number">${measured(rates[p.partition])}</td><td class="number">${bytes(p.size_bytes)}</td></tr>`)}</tbody></table></div>`;
+      <td class="number">${measured(rates[p.partition])}</td><td class="number">${bytes(p.size_bytes)}</td></tr>`,
+    )}</tbody></table></div>`;
 }
 
 function Write({ topic, onClose }) {
@@ -31,9 +45,14 @@ function Write({ topic, onClose }) {
     if (partition) body.partition = Number(partition);
     for (const line of headers.split("\n").filter((l) => l.trim())) {
       const equals = line.indexOf("=");
-      body.headers.push(equals < 0 ? { name: line, value: null } : { name: line.slice(0, equals), value: line.slice(equals + 1) });
+      body.headers.push(
+        equals < 0 ? { name: line, value: null } : { name: line.slice(0, equals), value: line.slice(equals + 1) },
+      );
     }
-    const { partition: p, offset } = await callApi(`topics/${encodeURIComponent(topic)}/records`, { method: "POST", body });
+    const { partition: p, offset } = await callApi(`topics/${encodeURIComponent(topic)}/records`, {
+      method: "POST",
+      body,
+    });
     setSent(`Produced to partition ${p} at offset ${count(offset)}.`);
     return false; // keep the dialog open for the next record
   };
@@ -52,9 +71,14 @@ export function Topic({ name, tab: chosen, query }) {
   const { data, at, error, refresh } = usePolling(path, 2000);
   const [dialog, setDialog] = useState();
   const isDeleted = error?.status === 404;
-  if (!data || isDeleted) return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Loading} error=${error} />`;
+  if (!data || isDeleted)
+    return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Loading} error=${error} />`;
   updateRates([data], at);
-  const tabs = { ...(data.schedule && { waiting: "Pending" }), ...(isDeadLetterTopic(data) && { "dead-letters": "Dead letters" }), ...commonTabs };
+  const tabs = {
+    ...(data.schedule && { waiting: "Pending" }),
+    ...(isDeadLetterTopic(data) && { "dead-letters": "Dead letters" }),
+    ...commonTabs,
+  };
   const tab = chosen ?? Object.keys(tabs)[0];
   const close = () => setDialog();
   const change = async (setting, value) => {
@@ -83,9 +107,16 @@ export function Topic({ name, tab: chosen, query }) {
     ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} query=${query} />`}
     ${tab === "partitions" && html`<${Partitions} topic=${data} />`}
     ${tab === "groups" && html`<${TopicGroups} topic=${name} />`}
-    ${tab === "settings" && (data.settings ? html`<${Settings} settings=${data.settings} own="topic" onChange=${change} />`
-      : html`<p class="quiet">Viewing the topic's settings requires the DESCRIBE_CONFIGS permission.</p>`)}
+    ${
+      tab === "settings" &&
+      (data.settings
+        ? html`<${Settings} settings=${data.settings} own="topic" onChange=${change} />`
+        : html`<p class="quiet">Viewing the topic's settings requires the DESCRIBE_CONFIGS permission.</p>`)
+    }
     ${dialog === "write" && html`<${Write} topic=${name} onClose=${close} />`}
-    ${dialog === "delete" && html`<${Dialog} title="Delete ${name}?" action="Delete" danger onSubmit=${remove} onClose=${close}>
-      <p>All its records will be permanently deleted. Type the topic name to confirm.</p><${Field} label="Name"><input name="name" autocomplete="off" autofocus pattern=${name.replaceAll(".", "\\.")} required title=${name} /><//><//>`}`;
+    ${
+      dialog === "delete" &&
+      html`<${Dialog} title="Delete ${name}?" action="Delete" danger onSubmit=${remove} onClose=${close}>
+      <p>All its records will be permanently deleted. Type the topic name to confirm.</p><${Field} label="Name"><input name="name" autocomplete="off" autofocus pattern=${name.replaceAll(".", "\\.")} required title=${name} /><//><//>`
+    }`;
 }

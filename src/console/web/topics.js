@@ -17,7 +17,9 @@ export function stateOf(topic) {
   const offline = topic.partitions.filter((p) => p.leader == null).length;
   const underReplicated = topic.partitions.filter((p) => p.isr.length < p.replicas.length).length;
   if (offline) return { class: "critical", text: `${offline} offline` };
-  return underReplicated ? { class: "warning", text: `${underReplicated} under-replicated` } : { class: "good", text: "ok" };
+  return underReplicated
+    ? { class: "warning", text: `${underReplicated} under-replicated` }
+    : { class: "good", text: "ok" };
 }
 
 const columns = {
@@ -39,7 +41,8 @@ export function Topics() {
   if (!data) return html`<h1>Topics</h1><${Loading} error=${error} />`;
   updateRates(data, at);
   const key = columns[sorting.by];
-  const shown = data.filter((t) => (withInternal || !t.internal) && t.topic.toLowerCase().includes(search.toLowerCase()))
+  const shown = data
+    .filter((t) => (withInternal || !t.internal) && t.topic.toLowerCase().includes(search.toLowerCase()))
     .sort((a, b) => (key(a) < key(b) ? -1 : key(a) > key(b) ? 1 : 0) * sorting.sign);
   const sort = (by) => setSorting({ by, sign: by === sorting.by ? -sorting.sign : by === "Topic" ? 1 : -1 });
   const create = async ({ topic, partitions }) => {
@@ -51,8 +54,10 @@ export function Topics() {
       <label><input type="checkbox" checked=${withInternal} onInput=${(e) => setInternal(e.target.checked)} /> Show internal topics</label>
       <span class="rest" /><${IfWritable}><button onClick=${() => setCreating(true)}>Create a topic</button><//></div>
     <div class="wide"><table>
-      <thead><tr>${Object.keys(columns).map((name) => html`<th scope="col" class=${name === "Topic" ? "" : `number ${extra.includes(name) ? "extra" : ""}`}
-          aria-sort=${sorting.by === name ? (sorting.sign > 0 ? "ascending" : "descending") : null}><button class="sort" onClick=${() => sort(name)}>${name}</button></th>`)}
+      <thead><tr>${Object.keys(columns).map(
+        (name) => html`<th scope="col" class=${name === "Topic" ? "" : `number ${extra.includes(name) ? "extra" : ""}`}
+          aria-sort=${sorting.by === name ? (sorting.sign > 0 ? "ascending" : "descending") : null}><button class="sort" onClick=${() => sort(name)}>${name}</button></th>`,
+      )}
         <td class="extra" /><th scope="col">Distribution</th><th scope="col">State</th></tr></thead>
       <tbody>${shown.slice(0, 500).map((t) => {
         const spread = spreadOf(t);
@@ -65,10 +70,18 @@ export function Topics() {
           <td><${Spread} ...${spread} />${spread.hot && html` <span class="warning">partition ${spread.hot.partition}: ${Math.round(spread.hot.share * 100)}%</span>`}</td>
           <td class=${state.class}>${state.text}</td></tr>`;
       })}</tbody></table></div>
-    <p class="quiet" role="status">${shown.length === 0 ? (data.length ? "No matching topics." : "No topics are visible to this user yet.")
-      : `${plural(shown.length, "topic")}${shown.length > 500 ? `, of which ${count(500)} are shown` : ""}`}</p>
-    ${isCreating && html`<${Dialog} title="Create a topic" action="Create" onSubmit=${create} onClose=${() => setCreating(false)}>
+    <p class="quiet" role="status">${
+      shown.length === 0
+        ? data.length
+          ? "No matching topics."
+          : "No topics are visible to this user yet."
+        : `${plural(shown.length, "topic")}${shown.length > 500 ? `, of which ${count(500)} are shown` : ""}`
+    }</p>
+    ${
+      isCreating &&
+      html`<${Dialog} title="Create a topic" action="Create" onSubmit=${create} onClose=${() => setCreating(false)}>
       <${Field} label="Name"><input name="topic" required autofocus pattern="[A-Za-z0-9._\\-]{1,249}" title="Letters, digits, dots, underscores and hyphens" /><//>
       <${Field} label="Partitions" hint="Leave empty to use num.partitions. Records with the same key stay in one partition, in order."><input name="partitions" type="number" min="1" max="10000" /><//>
-    <//>`}`;
+    <//>`
+    }`;
 }
