@@ -35,7 +35,10 @@ export async function callApi(path, { method = "GET", body, signal } = {}) {
 export const sentence = (text) =>
   text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]( \([A-Z_]+\))?$/.test(text) ? "" : ".");
 
-/** Polls `path`, waiting `intervalMs` after each response. `refresh` polls immediately. On error, the last data is kept. */
+/**
+ * Polls `path`, waiting `intervalMs` after each response. `refresh` polls immediately.
+ * On error, the last data is kept.
+ */
 export function usePolling(path, intervalMs) {
   const [state, setState] = useState({});
   const wake = useRef(() => {});

@@ -27,14 +27,20 @@ function Login({ onDone }) {
       setError(failure);
     }
   };
-  return html`<main class="login"><form onSubmit=${submit}>
-    <h1>Moldau</h1>
-    <p>Log in as a user of this cluster.</p>
-    <${Field} label="User"><input name="user" autocomplete="username" required autofocus /><//>
-    <${Field} label="Password"><input name="password" type="password" autocomplete="current-password" required /><//>
-    <${ErrorMessage} error=${error} />
-    <button>Log in</button>
-  </form></main>`;
+  return html`
+    <main class="login">
+      <form onSubmit=${submit}>
+        <h1>Moldau</h1>
+        <p>Log in as a user of this cluster.</p>
+        <${Field} label="User"><input name="user" autocomplete="username" required autofocus /><//>
+        <${Field} label="Password">
+          <input name="password" type="password" autocomplete="current-password" required />
+        <//>
+        <${ErrorMessage} error=${error} />
+        <button>Log in</button>
+      </form>
+    </main>
+  `;
 }
 
 function useTheme() {
@@ -76,16 +82,30 @@ function Page() {
   const View = views[section]?.[name === undefined ? 0 : 1] ?? Overview;
   const link = (target, text) =>
     html`<a href=${to(...(target ? [target] : []))} aria-current=${section === target ? "page" : null}>${text}</a>`;
-  return html`<a class="skip" href="#main" onClick=${(e) => (e.preventDefault(), document.querySelector("main").focus())}>Skip to content</a>
-    <header><nav aria-label="Sections">
-      <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Moldau</a>
-      ${link("", "Overview")}${link("topics", "Topics")}${link("groups", "Groups")}${link("brokers", "Brokers")}
-      <span class="rest" />
-      ${session.read_only && html`<span class="tag" title="This console cannot make changes">Read-only</span>`}
-      ${session.user && html`<span class="quiet">${session.user}</span><button class="plain" onClick=${logOut}>Log out</button>`}
-      <button class="plain" onClick=${changeTheme}>${otherTheme}</button>
-    </nav></header>
-    <main id="main" tabindex="-1"><${View} key=${`${section}/${name}`} name=${name} tab=${tab} query=${route.query} /></main>`;
+  return html`
+    <a class="skip" href="#main" onClick=${(e) => (e.preventDefault(), document.querySelector("main").focus())}>
+      Skip to content
+    </a>
+    <header>
+      <nav aria-label="Sections">
+        <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Moldau</a>
+        ${link("", "Overview")}
+        ${link("topics", "Topics")}
+        ${link("groups", "Groups")}
+        ${link("brokers", "Brokers")}
+        <span class="rest" />
+        ${session.read_only && html`<span class="tag" title="This console cannot make changes">Read-only</span>`}
+        ${
+          session.user &&
+          html`<span class="quiet">${session.user}</span><button class="plain" onClick=${logOut}>Log out</button>`
+        }
+        <button class="plain" onClick=${changeTheme}>${otherTheme}</button>
+      </nav>
+    </header>
+    <main id="main" tabindex="-1">
+      <${View} key=${`${section}/${name}`} name=${name} tab=${tab} query=${route.query} />
+    </main>
+  `;
 }
 
 render(html`<${Page} />`, document.getElementById("app"));

@@ -5,11 +5,18 @@ import { bytes, count } from "./format.js";
 function Disk({ path, offline, size_bytes: size, total_bytes: total, usable_bytes: usable }) {
   if (offline) return html`<div class="critical">${path}: offline</div>`;
   const used = total ? 1 - usable / total : null;
-  return html`<div><code>${path}</code> ${bytes(size)}${
-    used != null &&
-    html`, disk ${Math.round(used * 100)}% full
-    <meter min="0" max="1" high="0.85" optimum="0" value=${used} aria-label="Disk usage" />`
-  }</div>`;
+  return html`
+    <div>
+      <code>${path}</code> ${bytes(size)}
+      ${
+        used != null &&
+        html`
+          , disk ${Math.round(used * 100)}% full
+          <meter min="0" max="1" high="0.85" optimum="0" value=${used} aria-label="Disk usage" />
+        `
+      }
+    </div>
+  `;
 }
 
 export function Brokers() {
@@ -19,21 +26,51 @@ export function Brokers() {
   const partitions = (topics.data ?? []).flatMap((t) => t.partitions);
   const leaders = (id) => partitions.filter((p) => p.leader === id).length;
   const replicas = (id) => partitions.filter((p) => p.replicas.includes(id)).length;
-  return html`<h1>Brokers</h1><${ErrorMessage} error=${error} /><p class="quiet">Cluster ${data.cluster}</p>
-    <div class="wide"><table>
-      <thead><tr><th scope="col">Broker</th><th scope="col">Address</th><th scope="col">Rack</th><th scope="col">State</th>
-        <th scope="col" class="number">Leaders</th><th scope="col" class="number">Replicas</th><th scope="col">Log directories</th></tr></thead>
-      <tbody>${data.brokers.map(
-        (b) => html`<tr key=${b.broker}>
-        <th scope="row"><a href=${to("brokers", b.broker)}>${b.broker}</a>${b.broker === data.controller && html` <span class="tag">controller</span>`}</th>
-        <td>${b.host}:${b.port}</td><td>${b.rack ?? "–"}</td><td class=${b.fenced ? "critical" : "good"}>${b.fenced ? "fenced" : "running"}</td>
-        <td class="number">${count(leaders(b.broker))}</td><td class="number">${count(replicas(b.broker))}</td>
-        <td>${b.directories.map((d) => html`<${Disk} ...${d} />`)}</td></tr>`,
-      )}</tbody></table></div>`;
+  return html`
+    <h1>Brokers</h1>
+    <${ErrorMessage} error=${error} />
+    <p class="quiet">Cluster ${data.cluster}</p>
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Broker</th>
+            <th scope="col">Address</th>
+            <th scope="col">Rack</th>
+            <th scope="col">State</th>
+            <th scope="col" class="number">Leaders</th>
+            <th scope="col" class="number">Replicas</th>
+            <th scope="col">Log directories</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${data.brokers.map(
+            (b) => html`
+              <tr key=${b.broker}>
+                <th scope="row">
+                  <a href=${to("brokers", b.broker)}>${b.broker}</a>
+                  ${b.broker === data.controller && html` <span class="tag">controller</span>`}
+                </th>
+                <td>${b.host}:${b.port}</td>
+                <td>${b.rack ?? "–"}</td>
+                <td class=${b.fenced ? "critical" : "good"}>${b.fenced ? "fenced" : "running"}</td>
+                <td class="number">${count(leaders(b.broker))}</td>
+                <td class="number">${count(replicas(b.broker))}</td>
+                <td>${b.directories.map((d) => html`<${Disk} ...${d} />`)}</td>
+              </tr>
+            `,
+          )}
+        </tbody>
+      </table>
+    </div>
+  `;
 }
 
 export function Broker({ name }) {
   const { data, error } = usePolling(`brokers/${encodeURIComponent(name)}`);
-  return html`<p><a href=${to("brokers")}>Brokers</a></p><h1>Broker ${name}</h1>
-    ${data ? html`<${Settings} settings=${data.settings} />` : html`<${Loading} error=${error} />`}`;
+  return html`
+    <p><a href=${to("brokers")}>Brokers</a></p>
+    <h1>Broker ${name}</h1>
+    ${data ? html`<${Settings} settings=${data.settings} />` : html`<${Loading} error=${error} />`}
+  `;
 }

@@ -23,7 +23,13 @@ export function Figure({ name, value, children }) {
 
 /** The tab bar of the view at `path`. `tabs` maps ids to labels. */
 export function Tabs({ label, path, tabs, current }) {
-  return html`<nav class="tabs" aria-label=${label}>${Object.entries(tabs).map(([id, text]) => html`<a href=${to(...path, id)} aria-current=${id === current ? "page" : null}>${text}</a>`)}</nav>`;
+  return html`
+    <nav class="tabs" aria-label=${label}>
+      ${Object.entries(tabs).map(
+        ([id, text]) => html`<a href=${to(...path, id)} aria-current=${id === current ? "page" : null}>${text}</a>`,
+      )}
+    </nav>
+  `;
 }
 
 /** A sparkline of recent values. */
@@ -33,7 +39,11 @@ export function Spark({ values, label }) {
   const points = values
     .map((v, i) => `${((i / (values.length - 1)) * 100).toFixed(1)},${(23 - (v / top) * 22).toFixed(1)}`)
     .join(" ");
-  return html`<svg class="spark" viewBox="0 0 100 24" preserveAspectRatio="none" role="img" aria-label=${label}><polyline points=${points} /></svg>`;
+  return html`
+    <svg class="spark" viewBox="0 0 100 24" preserveAspectRatio="none" role="img" aria-label=${label}>
+      <polyline points=${points} />
+    </svg>
+  `;
 }
 
 /** A distribution across partitions: one bar each, with the hot partition highlighted. */
@@ -41,9 +51,15 @@ export function Spread({ weights, hot }) {
   const top = Math.max(...weights, 1);
   const shown = weights.slice(0, 48);
   const text = hot ? `Partition ${hot.partition} gets ${Math.round(hot.share * 100)}%` : "Evenly distributed";
-  return html`<span class="spread" role="img" aria-label=${text} title=${text}>
-    ${shown.map((w, i) => html`<i class=${hot?.partition === i ? "hot" : ""} style=${{ height: `${Math.max(8, (w / top) * 100)}%` }} />`)}
-  </span>`;
+  return html`
+    <span class="spread" role="img" aria-label=${text} title=${text}>
+      ${shown.map(
+        (w, i) => html`
+          <i class=${hot?.partition === i ? "hot" : ""} style=${{ height: `${Math.max(8, (w / top) * 100)}%` }} />
+        `,
+      )}
+    </span>
+  `;
 }
 
 /** Returns a ref for the input that the / key focuses. */
@@ -63,7 +79,16 @@ export function useSlash() {
 
 export function Search({ value, onInput, label }) {
   const field = useSlash();
-  return html`<input ref=${field} type="search" aria-label=${label} placeholder="${label} ( / )" value=${value} onInput=${(e) => onInput(e.target.value)} />`;
+  return html`
+    <input
+      ref=${field}
+      type="search"
+      aria-label=${label}
+      placeholder="${label} ( / )"
+      value=${value}
+      onInput=${(e) => onInput(e.target.value)}
+    />
+  `;
 }
 
 /** A dialog with a form. `onSubmit` gets its fields, and may throw an ApiError, which the dialog shows. */
@@ -84,17 +109,19 @@ export function Dialog({ title, action, danger, onSubmit, onClose, children }) {
       setBusy(false);
     }
   };
-  return html`<dialog ref=${frame} onClose=${onClose} aria-labelledby="dialog-title">
-    <form onSubmit=${submit}>
-      <h2 id="dialog-title">${title}</h2>
-      ${children}
-      <${ErrorMessage} error=${error} />
-      <div class="buttons">
-        <button type="button" class="plain" onClick=${() => frame.current.close()}>Cancel</button>
-        <button class=${danger ? "danger" : ""} disabled=${isBusy}>${action}</button>
-      </div>
-    </form>
-  </dialog>`;
+  return html`
+    <dialog ref=${frame} onClose=${onClose} aria-labelledby="dialog-title">
+      <form onSubmit=${submit}>
+        <h2 id="dialog-title">${title}</h2>
+        ${children}
+        <${ErrorMessage} error=${error} />
+        <div class="buttons">
+          <button type="button" class="plain" onClick=${() => frame.current.close()}>Cancel</button>
+          <button class=${danger ? "danger" : ""} disabled=${isBusy}>${action}</button>
+        </div>
+      </form>
+    </dialog>
+  `;
 }
 
 export function Field({ label, hint, children }) {
@@ -119,7 +146,12 @@ export function Command({ text }) {
     setOutcome(isCopied ? "Copied" : "Press Ctrl+C");
     setTimeout(setOutcome, 3000);
   };
-  return html`<p class="command"><code ref=${code}>${command(text)}</code> <button type="button" class="plain small" onClick=${copy}>${outcome ?? "Copy"}</button></p>`;
+  return html`
+    <p class="command">
+      <code ref=${code}>${command(text)}</code>${" "}
+      <button type="button" class="plain small" onClick=${copy}>${outcome ?? "Copy"}</button>
+    </p>
+  `;
 }
 
 /** Wraps controls that modify the cluster, and hides them in a read-only console. */
@@ -148,31 +180,86 @@ export function Settings({ settings, own, onChange: change }) {
   const shown = Object.entries(settings)
     .filter(([name, s]) => name.includes(search) && (!hidesDefaults || s.source !== "default"))
     .sort(([a], [b]) => (a < b ? -1 : 1));
-  return html`<div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a setting" />
-      <label><input type="checkbox" checked=${hidesDefaults} onInput=${(e) => setHidesDefaults(e.target.checked)} /> Hide defaults</label>
-      ${onChange && html`<span class="rest" /><button class="plain" onClick=${() => setAdding(true)}>Add setting</button>`}</div>
-    <div class="wide"><table>
-      <thead><tr><th scope="col">Setting</th><th scope="col">Value</th><th scope="col">Source</th>${onChange && html`<td />`}</tr></thead>
-      <tbody>${shown.map(
-        ([name, { value, source }]) => html`<tr key=${name} class=${source === "default" ? "default" : ""}>
-        <th scope="row">${name}</th><td class="value">${value ?? "–"}</td><td>${source}</td>
-        ${onChange && html`<td class="end"><button class="plain small" aria-label="Change ${name}" onClick=${() => setEdited(name)}>Change</button></td>`}</tr>`,
-      )}
-      </tbody></table></div>
+  return html`
+    <div class="bar">
+      <${Search} value=${search} onInput=${setSearch} label="Find a setting" />
+      <label>
+        <input type="checkbox" checked=${hidesDefaults} onInput=${(e) => setHidesDefaults(e.target.checked)} />${" "}
+        Hide defaults
+      </label>
+      ${
+        onChange &&
+        html`<span class="rest" /><button class="plain" onClick=${() => setAdding(true)}>Add setting</button>`
+      }
+    </div>
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Setting</th>
+            <th scope="col">Value</th>
+            <th scope="col">Source</th>
+            ${onChange && html`<td />`}
+          </tr>
+        </thead>
+        <tbody>
+          ${shown.map(
+            ([name, { value, source }]) => html`
+              <tr key=${name} class=${source === "default" ? "default" : ""}>
+                <th scope="row">${name}</th>
+                <td class="value">${value ?? "–"}</td>
+                <td>${source}</td>
+                ${
+                  onChange &&
+                  html`
+                    <td class="end">
+                      <button class="plain small" aria-label="Change ${name}" onClick=${() => setEdited(name)}>
+                        Change
+                      </button>
+                    </td>
+                  `
+                }
+              </tr>
+            `,
+          )}
+        </tbody>
+      </table>
+    </div>
     ${shown.length === 0 && html`<p class="quiet">No matching settings.</p>`}
     ${
       isAdding &&
-      html`<${Dialog} title="Add setting" action="Save" onClose=${() => setAdding(false)} onSubmit=${({ name, value }) => onChange(name, value)}>
-      <${Field} label="Setting" hint="Moldau-specific settings are listed only once they are set."><input name="name" list="unlisted" required autofocus /><//>
-      <datalist id="unlisted">${unlisted[own].map((name) => html`<option value=${name} />`)}</datalist>
-      <${Field} label="Value"><input name="value" /><//><//>`
+      html`
+        <${Dialog}
+          title="Add setting"
+          action="Save"
+          onClose=${() => setAdding(false)}
+          onSubmit=${({ name, value }) => onChange(name, value)}
+        >
+          <${Field} label="Setting" hint="Moldau-specific settings are listed only once they are set.">
+            <input name="name" list="unlisted" required autofocus />
+          <//>
+          <datalist id="unlisted">${unlisted[own].map((name) => html`<option value=${name} />`)}</datalist>
+          <${Field} label="Value"><input name="value" /><//>
+        <//>
+      `
     }
     ${
       edited &&
       settings[edited] &&
-      html`<${Dialog} title=${edited} action="Save" onClose=${() => setEdited()} onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}>
-      <${Field} label="Value"><input name="value" defaultValue=${settings[edited].value ?? ""} autofocus /><//>
-      ${settings[edited].source === own && html`<label><input type="checkbox" name="reset" /> Reset to default</label>`}
-    <//>`
-    }`;
+      html`
+        <${Dialog}
+          title=${edited}
+          action="Save"
+          onClose=${() => setEdited()}
+          onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}
+        >
+          <${Field} label="Value"><input name="value" defaultValue=${settings[edited].value ?? ""} autofocus /><//>
+          ${
+            settings[edited].source === own &&
+            html`<label><input type="checkbox" name="reset" /> Reset to default</label>`
+          }
+        <//>
+      `
+    }
+  `;
 }

@@ -3,15 +3,27 @@ import { sentence } from "./api.js";
 import { html, to, toRecord } from "./components.js";
 
 export function Findings({ findings, isOpen }) {
-  return html`<ul class="findings">${findings.map(
-    (f) => html`<li class=${f.severity}><details open=${isOpen || f.severity === "critical"}>
-      <summary><b>${f.severity}</b> ${f.summary}</summary>
-      <ul>${f.evidence.map((line) => html`<li>${line}</li>`)}</ul>
-      ${f.cure.map((line) => html`<p class="cure">→ ${line}</p>`)}
-      ${f.offset != null ? html`<a href=${toRecord(f.topic, f.partition, f.offset)}>View record</a> ` : f.topic && html`<a href=${to("topics", f.topic)}>View topic ${f.topic}</a> `}
-      ${f.group && !isOpen && html`<a href=${to("groups", f.group)}>View group ${f.group}</a>`}
-    </details></li>`,
-  )}</ul>`;
+  return html`
+    <ul class="findings">
+      ${findings.map(
+        (f) => html`
+          <li class=${f.severity}>
+            <details open=${isOpen || f.severity === "critical"}>
+              <summary><b>${f.severity}</b> ${f.summary}</summary>
+              <ul>${f.evidence.map((line) => html`<li>${line}</li>`)}</ul>
+              ${f.cure.map((line) => html`<p class="cure">→ ${line}</p>`)}
+              ${
+                f.offset != null
+                  ? html`<a href=${toRecord(f.topic, f.partition, f.offset)}>View record</a> `
+                  : f.topic && html`<a href=${to("topics", f.topic)}>View topic ${f.topic}</a> `
+              }
+              ${f.group && !isOpen && html`<a href=${to("groups", f.group)}>View group ${f.group}</a>`}
+            </details>
+          </li>
+        `,
+      )}
+    </ul>
+  `;
 }
 
 const maxShownNames = 5;
@@ -19,6 +31,10 @@ const maxShownNames = 5;
 export function NotExamined({ skipped }) {
   return skipped.map(({ reason, names }) => {
     const more = names.length - maxShownNames;
-    return html`<p class="quiet">Not examined: ${names.slice(0, maxShownNames).join(", ")}${more > 0 && ` and ${more} more`}: ${sentence(reason)}</p>`;
+    return html`
+      <p class="quiet">
+        Not examined: ${names.slice(0, maxShownNames).join(", ")}${more > 0 && ` and ${more} more`}: ${sentence(reason)}
+      </p>
+    `;
   });
 }

@@ -69,18 +69,42 @@ export function TopicGroups({ topic }) {
   if (!data) return html`<${Loading} error=${error} />`;
   const readers = data.filter((g) => g.topics.includes(topic));
   if (readers.length === 0) return html`<p class="quiet">No group has consumed this topic.</p>`;
-  return html`<div class="wide"><table>
-    <thead><tr><th scope="col">Group</th><th scope="col" class="extra">State</th><th scope="col" class="number extra">Members</th><th scope="col" class="number">Lag</th>
-      <th scope="col" class="number">Time lag</th><th scope="col" class="number">Retention left</th></tr></thead>
-    <tbody>${readers.slice(0, maxTimeLagRows).map((g) => html`<${Reader} key=${g.group} group=${g} topic=${topic} />`)}</tbody></table></div>
-    ${readers.length > maxTimeLagRows && html`<p class="quiet">And ${readers.length - maxTimeLagRows} more.</p>`}`;
+  return html`
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Group</th>
+            <th scope="col" class="extra">State</th>
+            <th scope="col" class="number extra">Members</th>
+            <th scope="col" class="number">Lag</th>
+            <th scope="col" class="number">Time lag</th>
+            <th scope="col" class="number">Retention left</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${readers.slice(0, maxTimeLagRows).map((g) => html`<${Reader} key=${g.group} group=${g} topic=${topic} />`)}
+        </tbody>
+      </table>
+    </div>
+    ${readers.length > maxTimeLagRows && html`<p class="quiet">And ${readers.length - maxTimeLagRows} more.</p>`}
+  `;
 }
 
 function Reader({ group, topic }) {
   const lag = useLag(group.group, topic);
-  return html`<tr><th scope="row"><a href=${to("groups", group.group)}>${group.group}</a></th><td class="extra">${state(group.state)}</td><td class="number extra">${group.members}</td>
-    <td class="number">${lag.isKnown ? brief(lag.records) : "…"}</td><td class="number">${lag.isKnown ? duration(lag.seconds) : "…"}</td>
-    <td class="number ${lag.untilLoss < 3600 ? "critical" : ""}">${Number.isFinite(lag.untilLoss) ? duration(lag.untilLoss) : "–"}</td></tr>`;
+  return html`
+    <tr>
+      <th scope="row"><a href=${to("groups", group.group)}>${group.group}</a></th>
+      <td class="extra">${state(group.state)}</td>
+      <td class="number extra">${group.members}</td>
+      <td class="number">${lag.isKnown ? brief(lag.records) : "…"}</td>
+      <td class="number">${lag.isKnown ? duration(lag.seconds) : "…"}</td>
+      <td class="number ${lag.untilLoss < 3600 ? "critical" : ""}">
+        ${Number.isFinite(lag.untilLoss) ? duration(lag.untilLoss) : "–"}
+      </td>
+    </tr>
+  `;
 }
 
 export function Groups() {
@@ -88,16 +112,50 @@ export function Groups() {
   const [search, setSearch] = useState("");
   if (!data) return html`<h1>Groups</h1><${Loading} error=${error} />`;
   const shown = data.filter((g) => g.group.toLowerCase().includes(search.toLowerCase())).sort((a, b) => b.lag - a.lag);
-  return html`<h1>Groups</h1><${ErrorMessage} error=${error} />
+  return html`
+    <h1>Groups</h1>
+    <${ErrorMessage} error=${error} />
     <div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a group" /></div>
-    <div class="wide"><table>
-      <thead><tr><th scope="col">Group</th><th scope="col" class="extra">State</th><th scope="col" class="number extra">Members</th><th scope="col" class="extra">Topics</th><th scope="col" class="number">Lag</th><th scope="col" class="number">Time lag</th></tr></thead>
-      <tbody>${shown.slice(0, 500).map(
-        (g, i) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
-        <td class="extra">${state(g.state)}</td><td class="number extra">${brief(g.members)}</td><td class="cut extra">${g.topics.join(", ")}</td><td class="number">${brief(g.lag)}</td>
-        <td class="number">${g.lag === 0 ? "0 s" : i < maxTimeLagRows ? html`<${LagTime} group=${g.group} />` : ""}</td></tr>`,
-      )}</tbody></table></div>
-    <p class="quiet" role="status">${shown.length ? plural(shown.length, "group") : data.length ? "No matching groups." : `${noGroup()} Try: ${command("moldau consume TOPIC --group NAME")}`}</p>`;
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Group</th>
+            <th scope="col" class="extra">State</th>
+            <th scope="col" class="number extra">Members</th>
+            <th scope="col" class="extra">Topics</th>
+            <th scope="col" class="number">Lag</th>
+            <th scope="col" class="number">Time lag</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${shown.slice(0, 500).map(
+            (g, i) => html`
+              <tr key=${g.group}>
+                <th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
+                <td class="extra">${state(g.state)}</td>
+                <td class="number extra">${brief(g.members)}</td>
+                <td class="cut extra">${g.topics.join(", ")}</td>
+                <td class="number">${brief(g.lag)}</td>
+                <td class="number">
+                  ${g.lag === 0 ? "0 s" : i < maxTimeLagRows ? html`<${LagTime} group=${g.group} />` : ""}
+                </td>
+              </tr>
+            `,
+          )}
+        </tbody>
+      </table>
+    </div>
+    <p class="quiet" role="status">
+      ${
+        shown.length
+          ? plural(shown.length, "group")
+          : data.length
+            ? "No matching groups."
+            : `${noGroup()} Try: ${command("moldau consume TOPIC --group NAME")}`
+      }
+    </p>
+  `;
 }
 
 /** Previews the new offsets with a dry run, then resets them. */
@@ -114,20 +172,73 @@ function ResetOffsets({ group, onClose }) {
     return false;
   };
   const clearPlan = () => setPlan();
-  return html`<${Dialog} title="Reset offsets of ${group}" action=${plan ? "Reset" : "Preview"} onSubmit=${submit} onClose=${onClose}>
-    <div onInput=${clearPlan}>
-      <${Field} label="To"><select name="to" value=${to_} onInput=${(e) => setTo(e.target.value)}><option value="earliest">earliest</option><option value="latest">latest</option>
-        <option value="time">timestamp</option><option value="offset">offset</option><option value="by">shift by</option></select><//>
-      ${to_ === "time" && html`<${Field} label="Time"><input name="value" type="datetime-local" step="1" required /><//>`}
-      ${(to_ === "offset" || to_ === "by") && html`<${Field} label=${to_ === "by" ? "Records" : "Offset"} hint=${to_ === "by" && "For example, 10 to skip ahead or -10 to rewind."}><input name="value" type="number" required /><//>`}
-      <${Field} label="Topic" hint="For example, orders or orders:0,2. Leave empty for all of the group's topics."><input name="topic" /><//>
-    </div>
-    ${
-      plan &&
-      html`<div class="wide"><table><thead><tr><th scope="col">Topic</th><th scope="col" class="number">Partition</th><th scope="col" class="number">Current offset</th><th scope="col" class="number">New offset</th></tr></thead>
-      <tbody>${plan.map((m) => html`<tr><td>${m.topic}</td><td class="number">${m.partition}</td><td class="number">${m.before ?? "–"}</td><td class="number">${m.after}</td></tr>`)}</tbody></table></div>`
-    }
-  <//>`;
+  return html`
+    <${Dialog}
+      title="Reset offsets of ${group}"
+      action=${plan ? "Reset" : "Preview"}
+      onSubmit=${submit}
+      onClose=${onClose}
+    >
+      <div onInput=${clearPlan}>
+        <${Field} label="To">
+          <select name="to" value=${to_} onInput=${(e) => setTo(e.target.value)}>
+            <option value="earliest">earliest</option>
+            <option value="latest">latest</option>
+            <option value="time">timestamp</option>
+            <option value="offset">offset</option>
+            <option value="by">shift by</option>
+          </select>
+        <//>
+        ${
+          to_ === "time" &&
+          html`<${Field} label="Time"><input name="value" type="datetime-local" step="1" required /><//>`
+        }
+        ${
+          (to_ === "offset" || to_ === "by") &&
+          html`
+            <${Field}
+              label=${to_ === "by" ? "Records" : "Offset"}
+              hint=${to_ === "by" && "For example, 10 to skip ahead or -10 to rewind."}
+            >
+              <input name="value" type="number" required />
+            <//>
+          `
+        }
+        <${Field} label="Topic" hint="For example, orders or orders:0,2. Leave empty for all of the group's topics.">
+          <input name="topic" />
+        <//>
+      </div>
+      ${
+        plan &&
+        html`
+          <div class="wide">
+            <table>
+              <thead>
+                <tr>
+                  <th scope="col">Topic</th>
+                  <th scope="col" class="number">Partition</th>
+                  <th scope="col" class="number">Current offset</th>
+                  <th scope="col" class="number">New offset</th>
+                </tr>
+              </thead>
+              <tbody>
+                ${plan.map(
+                  (m) => html`
+                    <tr>
+                      <td>${m.topic}</td>
+                      <td class="number">${m.partition}</td>
+                      <td class="number">${m.before ?? "–"}</td>
+                      <td class="number">${m.after}</td>
+                    </tr>
+                  `,
+                )}
+              </tbody>
+            </table>
+          </div>
+        `
+      }
+    <//>
+  `;
 }
 
 function rangeState({ state, remaining_ms }) {
@@ -147,45 +258,119 @@ function InFlight({ partitions, memberName }) {
   );
   const byKey = sum(known.map((p) => p.in_flight.waiting_for_key));
   const notListed = sum(known.map((p) => p.in_flight.records)) - byKey - sum(ranges.map((r) => r.last - r.first + 1));
-  return html`<section class="card in-flight"><h2>In flight</h2>
-    ${
-      ranges.length === 0
-        ? html`<p class="quiet">No records are in flight.</p>`
-        : html`<div class="scrolls"><table>
-      <thead><tr><th scope="col">Records</th><th scope="col" class="number extra">Deliveries</th><th scope="col">State</th><th scope="col">Member</th></tr></thead>
-      <tbody>${ranges.map(
-        (r) => html`<tr key=${`${r.topic}:${r.partition}:${r.first}`}>
-        <th scope="row"><a href=${toRecord(r.topic, r.partition, r.first)}>${r.topic}-${r.partition}@${r.first}${r.last > r.first && `..${r.last}`}</a></th>
-        <td class="number extra">${r.deliveries}</td><td class=${r.state === "given up" ? "warning" : ""}>${rangeState(r)}</td><td>${memberName(r.member)}</td></tr>`,
-      )}</tbody></table></div>`
-    }
-    ${notListed > 0 && html`<p class="quiet">And ${count(notListed)} more.</p>`}
-    ${byKey > 0 && html`<p class="quiet">Waiting for an earlier record with the same key: ${count(byKey)}</p>`}</section>`;
+  return html`
+    <section class="card in-flight">
+      <h2>In flight</h2>
+      ${
+        ranges.length === 0
+          ? html`<p class="quiet">No records are in flight.</p>`
+          : html`
+              <div class="scrolls">
+                <table>
+                  <thead>
+                    <tr>
+                      <th scope="col">Records</th>
+                      <th scope="col" class="number extra">Deliveries</th>
+                      <th scope="col">State</th>
+                      <th scope="col">Member</th>
+                    </tr>
+                  </thead>
+                  <tbody>
+                    ${ranges.map(
+                      (r) => html`
+                        <tr key=${`${r.topic}:${r.partition}:${r.first}`}>
+                          <th scope="row">
+                            <a href=${toRecord(r.topic, r.partition, r.first)}>
+                              ${r.topic}-${r.partition}@${r.first}${r.last > r.first && `..${r.last}`}
+                            </a>
+                          </th>
+                          <td class="number extra">${r.deliveries}</td>
+                          <td class=${r.state === "given up" ? "warning" : ""}>${rangeState(r)}</td>
+                          <td>${memberName(r.member)}</td>
+                        </tr>
+                      `,
+                    )}
+                  </tbody>
+                </table>
+              </div>
+            `
+      }
+      ${notListed > 0 && html`<p class="quiet">And ${count(notListed)} more.</p>`}
+      ${byKey > 0 && html`<p class="quiet">Waiting for an earlier record with the same key: ${count(byKey)}</p>`}
+    </section>
+  `;
 }
 
 function Rebalances({ rebalances, isKnown }) {
-  return html`<section class="card"><h2>Rebalances in the last ten minutes</h2>
-    ${
-      rebalances.length
-        ? html`<ul>${rebalances.map((r) => html`<li>${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${hostName(r.host)} `}${causes[r.cause]}${r.times > 1 && `: ${r.times} rebalances since ${time(r.since)}`}</li>`)}</ul>`
-        : html`<p class="quiet">${isKnown ? "None." : "Checking …"}</p>`
-    }</section>`;
+  return html`
+    <section class="card">
+      <h2>Rebalances in the last ten minutes</h2>
+      ${
+        rebalances.length
+          ? html`
+              <ul>
+                ${rebalances.map(
+                  (r) => html`
+                    <li>
+                      ${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${hostName(r.host)} `}
+                      ${causes[r.cause]}${r.times > 1 && `: ${r.times} rebalances since ${time(r.since)}`}
+                    </li>
+                  `,
+                )}
+              </ul>
+            `
+          : html`<p class="quiet">${isKnown ? "None." : "Checking …"}</p>`
+      }
+    </section>
+  `;
 }
 
 /** Offsets and lag by partition. In a share group, a partition has no single owner. */
 function Positions({ partitions, isShared, memberName }) {
-  return html`<div class="wide"><table>
-    <thead><tr><th scope="col">Topic</th><th scope="col" class="number">Partition</th><th scope="col" class="number extra">${isShared ? "Start offset" : "Committed"}</th><th scope="col" class="number extra">End offset</th>
-      <th scope="col" class="number">Lag</th><th scope="col" class="number">Time lag</th><th scope="col" class="number extra">Retention left</th>
-      ${isShared ? html`<th scope="col" class="number extra">In flight</th>` : html`<th scope="col" class="extra">Consumer</th>`}</tr></thead>
-    <tbody>${partitions.map(
-      (
-        p,
-      ) => html`<tr key=${`${p.topic}:${p.partition}`}><th scope="row"><a href=${to("topics", p.topic)}>${p.topic}</a></th><td class="number">${p.partition}</td>
-      <td class="number extra">${p.committed == null ? "–" : count(p.committed)}</td><td class="number extra">${count(p.end)}</td><td class="number">${p.lag == null ? "–" : count(p.lag)}</td>
-      <td class="number">${duration(p.lag_seconds)}</td><td class="number extra ${p.seconds_to_loss < 3600 ? "critical" : ""}">${duration(p.seconds_to_loss)}</td>
-      ${isShared ? html`<td class="number extra">${p.in_flight ? count(p.in_flight.records) : "–"}</td>` : html`<td class="cut extra">${memberName(p.member)}</td>`}</tr>`,
-    )}</tbody></table></div>`;
+  return html`
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Topic</th>
+            <th scope="col" class="number">Partition</th>
+            <th scope="col" class="number extra">${isShared ? "Start offset" : "Committed"}</th>
+            <th scope="col" class="number extra">End offset</th>
+            <th scope="col" class="number">Lag</th>
+            <th scope="col" class="number">Time lag</th>
+            <th scope="col" class="number extra">Retention left</th>
+            ${
+              isShared
+                ? html`<th scope="col" class="number extra">In flight</th>`
+                : html`<th scope="col" class="extra">Consumer</th>`
+            }
+          </tr>
+        </thead>
+        <tbody>
+          ${partitions.map(
+            (p) => html`
+              <tr key=${`${p.topic}:${p.partition}`}>
+                <th scope="row"><a href=${to("topics", p.topic)}>${p.topic}</a></th>
+                <td class="number">${p.partition}</td>
+                <td class="number extra">${p.committed == null ? "–" : count(p.committed)}</td>
+                <td class="number extra">${count(p.end)}</td>
+                <td class="number">${p.lag == null ? "–" : count(p.lag)}</td>
+                <td class="number">${duration(p.lag_seconds)}</td>
+                <td class="number extra ${p.seconds_to_loss < 3600 ? "critical" : ""}">
+                  ${duration(p.seconds_to_loss)}
+                </td>
+                ${
+                  isShared
+                    ? html`<td class="number extra">${p.in_flight ? count(p.in_flight.records) : "–"}</td>`
+                    : html`<td class="cut extra">${memberName(p.member)}</td>`
+                }
+              </tr>
+            `,
+          )}
+        </tbody>
+      </table>
+    </div>
+  `;
 }
 
 export function Group({ name, tab = "partitions" }) {
@@ -207,27 +392,57 @@ export function Group({ name, tab = "partitions" }) {
     await callApi(path, { method: "PATCH", body: { settings: { [setting]: value } } });
     settings.refresh();
   };
-  return html`${head}<div class="bar"><h1>${name} <small>${data.type} group</small></h1><span class="rest" /><${IfWritable}><button onClick=${() => setResetting(true)} disabled=${data.members.length > 0}>Reset offsets</button><//></div>
+  return html`
+    ${head}
+    <div class="bar">
+      <h1>${name} <small>${data.type} group</small></h1>
+      <span class="rest" />
+      <${IfWritable}>
+        <button onClick=${() => setResetting(true)} disabled=${data.members.length > 0}>Reset offsets</button>
+      <//>
+    </div>
     <${ErrorMessage} error=${error} />
     ${data.members.length > 0 && html`<p class="quiet">Offsets can be reset only while the group has no members.</p>`}
     <dl class="figures">
-      <${Figure} name="State" value=${state(data.state)} /><${Figure} name="Members" value=${data.members.length} />
-      <${Figure} name="Lag" value=${brief(sum(data.partitions.map((p) => p.lag ?? 0)))} /><${Figure} name="Time lag" value=${duration(lagSeconds)} />
+      <${Figure} name="State" value=${state(data.state)} />
+      <${Figure} name="Members" value=${data.members.length} />
+      <${Figure} name="Lag" value=${brief(sum(data.partitions.map((p) => p.lag ?? 0)))} />
+      <${Figure} name="Time lag" value=${duration(lagSeconds)} />
       ${losses.length > 0 && html`<${Figure} name="Retention left" value=${duration(Math.min(...losses))} />`}
     </dl>
-    ${deadLetterTopic && html`<p>Dead letters are written to <a href=${to("topics", deadLetterTopic, "dead-letters")}>${deadLetterTopic}</a>.</p>`}
+    ${
+      deadLetterTopic &&
+      html`
+        <p>
+          Dead letters are written to <a href=${to("topics", deadLetterTopic, "dead-letters")}>${deadLetterTopic}</a>.
+        </p>
+      `
+    }
     ${findings.length > 0 && html`<section class="card"><${Findings} findings=${findings} isOpen /></section>`}
-    <${Tabs} label="Group sections" path=${["groups", name]} tabs=${{ partitions: "Partitions", settings: "Settings" }} current=${tab} />
+    <${Tabs}
+      label="Group sections"
+      path=${["groups", name]}
+      tabs=${{ partitions: "Partitions", settings: "Settings" }}
+      current=${tab}
+    />
     ${
       tab === "partitions" &&
-      html`<${Positions} partitions=${data.partitions} isShared=${isShared} memberName=${memberName} />
-      ${
-        isShared
-          ? html`<${InFlight} partitions=${data.partitions} memberName=${memberName} />`
-          : html`<${Rebalances} rebalances=${merged(doctor.data?.rebalances[name] ?? [])} isKnown=${!!doctor.data} />`
-      }`
+      html`
+        <${Positions} partitions=${data.partitions} isShared=${isShared} memberName=${memberName} />
+        ${
+          isShared
+            ? html`<${InFlight} partitions=${data.partitions} memberName=${memberName} />`
+            : html`<${Rebalances} rebalances=${merged(doctor.data?.rebalances[name] ?? [])} isKnown=${!!doctor.data} />`
+        }
+      `
     }
-    ${tab === "settings" && (settings.data ? html`<${Settings} settings=${settings.data} own="group" onChange=${change} />` : html`<${Loading} error=${settings.error} />`)}
+    ${
+      tab === "settings" &&
+      (settings.data
+        ? html`<${Settings} settings=${settings.data} own="group" onChange=${change} />`
+        : html`<${Loading} error=${settings.error} />`)
+    }
     <${Command} text=${`moldau group describe ${name}`} />
-    ${isResetting && html`<${ResetOffsets} group=${name} onClose=${() => (setResetting(false), refresh())} />`}`;
+    ${isResetting && html`<${ResetOffsets} group=${name} onClose=${() => (setResetting(false), refresh())} />`}
+  `;
 }

@@ -15,10 +15,22 @@ function Doctor({ doctor }) {
       : html`<p class="quiet" role="status">Running diagnostics …</p>`;
   const found = [...doctor.data.findings].sort((a, b) => order[a.severity] - order[b.severity]);
   const skipped = doctor.data.not_examined;
-  return html`${found.length === 0 && html`<p class=${skipped.length ? "" : "good"}>Healthy${skipped.length > 0 && ", as far as could be examined"}: no problems found.</p>`}
+  return html`
+    ${
+      found.length === 0 &&
+      html`
+        <p class=${skipped.length ? "" : "good"}>
+          Healthy${skipped.length > 0 && ", as far as could be examined"}: no problems found.
+        </p>
+      `
+    }
     ${found.length > 0 && html`<${Findings} findings=${found.slice(0, 20)} />`}
-    ${found.length > 20 && html`<p class="quiet">And ${found.length - 20} more: <code>${command("moldau doctor")}</code></p>`}
-    <${NotExamined} skipped=${skipped} />`;
+    ${
+      found.length > 20 &&
+      html`<p class="quiet">And ${found.length - 20} more: <code>${command("moldau doctor")}</code></p>`
+    }
+    <${NotExamined} skipped=${skipped} />
+  `;
 }
 
 function FirstMessage() {
@@ -34,12 +46,18 @@ function FirstMessage() {
       setError(failure);
     }
   };
-  return html`<section class="card"><h2>Produce your first record</h2>
-    <form class="bar" onSubmit=${submit}>
-      <${Field} label="Topic"><input name="topic" value="hello" required /><//>
-      <${Field} label="Record"><input name="value" value="Hello, world" required /><//>
-      <button>Produce</button>
-    </form><${ErrorMessage} error=${error} /><${Command} text="echo 'Hello, world' | moldau produce hello" /></section>`;
+  return html`
+    <section class="card">
+      <h2>Produce your first record</h2>
+      <form class="bar" onSubmit=${submit}>
+        <${Field} label="Topic"><input name="topic" value="hello" required /><//>
+        <${Field} label="Record"><input name="value" value="Hello, world" required /><//>
+        <button>Produce</button>
+      </form>
+      <${ErrorMessage} error=${error} />
+      <${Command} text="echo 'Hello, world' | moldau produce hello" />
+    </section>
+  `;
 }
 
 export function Overview() {
@@ -76,11 +94,14 @@ export function Overview() {
           ? ["", "There are no topics yet"]
           : ["good", "All partitions are online"];
   const isExamined = offline || underReplicated || doctor.data || doctor.error;
-  return html`<h1>Overview</h1>
+  return html`
+    <h1>Overview</h1>
     <${ErrorMessage} error=${topics.error ?? cluster.error} />
     <p class="verdict ${isExamined ? tone : ""}">${verdict}.${!isExamined && " Diagnostics are still running …"}</p>
     <dl class="figures">
-      <${Figure} name="Records per second" value=${measured(rate)}><${Spark} values=${historyOfAll(userTopics.map((t) => t.topic))} label="Recent throughput" /><//>
+      <${Figure} name="Records per second" value=${measured(rate)}>
+        <${Spark} values=${historyOfAll(userTopics.map((t) => t.topic))} label="Recent throughput" />
+      <//>
       <${Figure} name="Topics" value=${count(userTopics.length)} />
       <${Figure} name="Partitions" value=${count(userTopics.reduce((n, t) => n + t.partitions.length, 0))} />
       <${Figure} name="Groups" value=${count(groups.data?.length)} />
@@ -90,25 +111,67 @@ export function Overview() {
     ${userTopics.length === 0 && html`<${IfWritable}><${FirstMessage} /><//>`}
     <section class="card"><h2>Doctor findings</h2><${Doctor} doctor=${doctor} /></section>
     <div class="halves">
-      <section class="card"><h2>Busiest topics</h2>
+      <section class="card">
+        <h2>Busiest topics</h2>
         ${
           busiest.length
-            ? html`<div class="scrolls"><table><tbody>${busiest.map(
-                (t) => html`<tr key=${t.topic}><th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
-          <td><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td><td class="number">${brief(rateOf(t.topic))}/s</td></tr>`,
-              )}</tbody></table></div>`
+            ? html`
+                <div class="scrolls">
+                  <table>
+                    <tbody>
+                      ${busiest.map(
+                        (t) => html`
+                          <tr key=${t.topic}>
+                            <th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
+                            <td><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td>
+                            <td class="number">${brief(rateOf(t.topic))}/s</td>
+                          </tr>
+                        `,
+                      )}
+                    </tbody>
+                  </table>
+                </div>
+              `
             : html`<p class="quiet">${rate == null ? "Measuring …" : "No records are being produced."}</p>`
         }
       </section>
-      <section class="card"><h2>Lagging groups</h2><${ErrorMessage} error=${groups.error} />
+      <section class="card">
+        <h2>Lagging groups</h2>
+        <${ErrorMessage} error=${groups.error} />
         ${
           lagging.length
-            ? html`<div class="scrolls"><table><tbody>${lagging.map(
-                (g) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
-          <td class="number">${plural(g.lag, "record")}</td><td class="number"><${LagTime} group=${g.group} /></td></tr>`,
-              )}</tbody></table></div>`
-            : html`<p class="quiet">${groups.data?.length === 0 ? noGroup() : groups.data?.some((g) => g.lag == null) ? "The lag of some groups is unknown." : groups.data ? "All groups are caught up." : !groups.error && "Loading …"}</p>`
+            ? html`
+                <div class="scrolls">
+                  <table>
+                    <tbody>
+                      ${lagging.map(
+                        (g) => html`
+                          <tr key=${g.group}>
+                            <th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
+                            <td class="number">${plural(g.lag, "record")}</td>
+                            <td class="number"><${LagTime} group=${g.group} /></td>
+                          </tr>
+                        `,
+                      )}
+                    </tbody>
+                  </table>
+                </div>
+              `
+            : html`
+                <p class="quiet">
+                  ${
+                    groups.data?.length === 0
+                      ? noGroup()
+                      : groups.data?.some((g) => g.lag == null)
+                        ? "The lag of some groups is unknown."
+                        : groups.data
+                          ? "All groups are caught up."
+                          : !groups.error && "Loading …"
+                  }
+                </p>
+              `
         }
       </section>
-    </div>`;
+    </div>
+  `;
 }

@@ -36,7 +36,10 @@ export function historyOfAll(names) {
   return Array.from({ length: maxLength }, (_, i) => sum(histories.map((h) => h[h.length - maxLength + i] ?? 0)));
 }
 
-/** The partition that gets much more than its share, or null. `weights` are rates, or record counts for an idle topic. */
+/**
+ * The partition that gets much more than its share, or null.
+ * `weights` are rates, or record counts for an idle topic.
+ */
 export function hotPartition(weights) {
   const total = sum(weights);
   if (weights.length < 2 || total <= 0) return null;

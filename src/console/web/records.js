@@ -47,8 +47,10 @@ const id = (r) => `${r.partition}:${r.offset}`;
 
 function Part({ label, holder, part, format }) {
   const text = show(holder, part, format);
-  return html`<h3>${label} <small>${holder[`${part}_size`] == null ? "" : bytes(holder[`${part}_size`])}</small></h3>
-    ${text == null ? html`<p class="quiet">none (null)</p>` : html`<pre tabindex="0">${text}</pre>`}`;
+  return html`
+    <h3>${label} <small>${holder[`${part}_size`] == null ? "" : bytes(holder[`${part}_size`])}</small></h3>
+    ${text == null ? html`<p class="quiet">none (null)</p>` : html`<pre tabindex="0">${text}</pre>`}
+  `;
 }
 
 function Details({ topic, record, format }) {
@@ -66,24 +68,86 @@ function Details({ topic, record, format }) {
       setError(failure);
     }
   };
-  return html`<${Part} label="Key" holder=${shown} part="key" format=${format} /><${Part} label="Value" holder=${shown} part="value" format=${format} />
-    ${isTruncated && html`<p>The record is truncated. ${whole ? "The command below prints it in full." : html`<button class="plain small" onClick=${load}>Load full record</button>`}</p>`}<${ErrorMessage} error=${error} />
-    ${shown.headers.length > 0 && html`<h3>Headers</h3><dl class="headers">${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${show(h, "value", format) ?? "null"}</dd>`)}</dl>`}
-    <${Command} text=${`moldau consume ${topic}:${record.partition} -o ${record.offset} -n 1 -f json`} />`;
+  return html`
+    <${Part} label="Key" holder=${shown} part="key" format=${format} />
+    <${Part} label="Value" holder=${shown} part="value" format=${format} />
+    ${
+      isTruncated &&
+      html`
+        <p>
+          The record is truncated.${" "}
+          ${
+            whole
+              ? "The command below prints it in full."
+              : html`<button class="plain small" onClick=${load}>Load full record</button>`
+          }
+        </p>
+      `
+    }
+    <${ErrorMessage} error=${error} />
+    ${
+      shown.headers.length > 0 &&
+      html`
+        <h3>Headers</h3>
+        <dl class="headers">
+          ${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${show(h, "value", format) ?? "null"}</dd>`)}
+        </dl>
+      `
+    }
+    <${Command} text=${`moldau consume ${topic}:${record.partition} -o ${record.offset} -n 1 -f json`} />
+  `;
 }
 
 function Table({ topic, records, format, first }) {
   const [open, setOpen] = useState(first);
-  return html`<div class="wide"><table class="records">
-    <thead><tr><th scope="col">Time</th><th scope="col" class="number">Partition</th><th scope="col" class="number">Offset</th><th scope="col">Key</th><th scope="col">Value</th></tr></thead>
-    <tbody>${records.map(
-      (
-        r,
-      ) => html`<tr key=${id(r)} class=${open === id(r) ? "open" : ""} onClick=${() => setOpen(open === id(r) ? null : id(r))}>
-        <td><button class="sort" aria-expanded=${open === id(r)} aria-label="${time(r.timestamp)}, offset ${r.offset} of partition ${r.partition}">${time(r.timestamp)}</button></td>
-        <td class="number">${r.partition}</td><td class="number">${r.offset}</td><td class="cut">${brief(r, "key") ?? html`<i>null</i>`}</td><td class="cut">${brief(r, "value") ?? html`<i>null</i>`}</td></tr>
-      ${open === id(r) && html`<tr class="details"><td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} /></td></tr>`}`,
-    )}</tbody></table></div>`;
+  return html`
+    <div class="wide">
+      <table class="records">
+        <thead>
+          <tr>
+            <th scope="col">Time</th>
+            <th scope="col" class="number">Partition</th>
+            <th scope="col" class="number">Offset</th>
+            <th scope="col">Key</th>
+            <th scope="col">Value</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${records.map(
+            (r) => html`
+              <tr
+                key=${id(r)}
+                class=${open === id(r) ? "open" : ""}
+                onClick=${() => setOpen(open === id(r) ? null : id(r))}
+              >
+                <td>
+                  <button
+                    class="sort"
+                    aria-expanded=${open === id(r)}
+                    aria-label="${time(r.timestamp)}, offset ${r.offset} of partition ${r.partition}"
+                  >
+                    ${time(r.timestamp)}
+                  </button>
+                </td>
+                <td class="number">${r.partition}</td>
+                <td class="number">${r.offset}</td>
+                <td class="cut">${brief(r, "key") ?? html`<i>null</i>`}</td>
+                <td class="cut">${brief(r, "value") ?? html`<i>null</i>`}</td>
+              </tr>
+              ${
+                open === id(r) &&
+                html`
+                  <tr class="details">
+                    <td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} /></td>
+                  </tr>
+                `
+              }
+            `,
+          )}
+        </tbody>
+      </table>
+    </div>
+  `;
 }
 
 const defaultCriteria = { from: "newest", at: "", partitions: "", key: "", value: "", header: "" };
@@ -210,7 +274,8 @@ export function Records({ topic, partitions, query: address }) {
         } catch (failure) {
           if (failure.name === "AbortError") return;
           setError(failure);
-          if (failure.status) where = { from: "start", ...chosen() }; // The topic was deleted; read a recreated one from its start.
+          // The topic was deleted; read a recreated one from its start.
+          if (failure.status) where = { from: "start", ...chosen() };
           await new Promise((done) => setTimeout(done, 1000));
         }
       }
@@ -230,31 +295,90 @@ export function Records({ topic, partitions, query: address }) {
   const set = (name) => (event) => setCriteria({ ...criteria, [name]: event.target.value });
   const more = () => search(result.isBack ? { before: result.before } : { next: result.next }, result);
   const searched = isFiltered ? ` Searched ${plural(result.scanned, "record")}.` : "";
-  return html`<form class="bar" onSubmit=${submit}>
-      <${Field} label="From"><select value=${criteria.from} onInput=${set("from")}><option value="newest">latest</option><option value="start">earliest</option><option value="offset">offset</option><option value="time">timestamp</option></select><//>
-      ${criteria.from === "offset" && html`<${Field} label="Offset"><input type="number" min="0" value=${criteria.at} onInput=${set("at")} required /><//>`}
-      ${criteria.from === "time" && html`<${Field} label="Time"><input type="datetime-local" step="1" value=${criteria.at} onInput=${set("at")} required /><//>`}
-      ${partitions > 1 && html`<${Field} label="Partition"><select value=${criteria.partitions} onInput=${set("partitions")}><option value="">all</option>${Array.from({ length: partitions }, (_, i) => html`<option value=${i}>${i}</option>`)}</select><//>`}
+  return html`
+    <form class="bar" onSubmit=${submit}>
+      <${Field} label="From">
+        <select value=${criteria.from} onInput=${set("from")}>
+          <option value="newest">latest</option>
+          <option value="start">earliest</option>
+          <option value="offset">offset</option>
+          <option value="time">timestamp</option>
+        </select>
+      <//>
+      ${
+        criteria.from === "offset" &&
+        html`
+          <${Field} label="Offset">
+            <input type="number" min="0" value=${criteria.at} onInput=${set("at")} required />
+          <//>
+        `
+      }
+      ${
+        criteria.from === "time" &&
+        html`
+          <${Field} label="Time">
+            <input type="datetime-local" step="1" value=${criteria.at} onInput=${set("at")} required />
+          <//>
+        `
+      }
+      ${
+        partitions > 1 &&
+        html`
+          <${Field} label="Partition">
+            <select value=${criteria.partitions} onInput=${set("partitions")}>
+              <option value="">all</option>
+              ${Array.from({ length: partitions }, (_, i) => html`<option value=${i}>${i}</option>`)}
+            </select>
+          <//>
+        `
+      }
       <${Field} label="Key contains"><input value=${criteria.key} onInput=${set("key")} /><//>
-      <${Field} label="Value contains"><input ref=${slash} value=${criteria.value} onInput=${set("value")} placeholder="( / )" /><//>
+      <${Field} label="Value contains">
+        <input ref=${slash} value=${criteria.value} onInput=${set("value")} placeholder="( / )" />
+      <//>
       <${Field} label="Header"><input value=${criteria.header} onInput=${set("header")} placeholder="name=value" /><//>
       <button>Show</button>
-      <button type="button" class=${isFollowing ? "" : "plain"} aria-pressed=${isFollowing} onClick=${follow}>${isFollowing ? "Following" : "Follow"}</button>
+      <button type="button" class=${isFollowing ? "" : "plain"} aria-pressed=${isFollowing} onClick=${follow}>
+        ${isFollowing ? "Following" : "Follow"}
+      </button>
       <span class="rest" />
-      <${Field} label="Show as"><select value=${format} onInput=${(e) => setFormat(e.target.value)}><option value="auto">text or JSON</option><option value="text">text</option><option value="hex">hex</option></select><//>
+      <${Field} label="Show as">
+        <select value=${format} onInput=${(e) => setFormat(e.target.value)}>
+          <option value="auto">text or JSON</option>
+          <option value="text">text</option>
+          <option value="hex">hex</option>
+        </select>
+      <//>
     </form>
     <${ErrorMessage} error=${error} />
-    ${result.records.length > 0 && html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} />`}
-    <p class="quiet" role="status">${
-      isFollowing
-        ? "New records appear at the top."
-        : isBusy
-          ? `Reading …${searched}`
-          : result.records.length === 0
-            ? isFiltered
-              ? `No records match.${searched}`
-              : "No records found."
-            : `${plural(result.records.length, "record")}.${searched}${result.isDone ? (result.isBack ? " Reached the beginning of the topic." : " Reached the end of the topic.") : ""}`
+    ${
+      result.records.length > 0 &&
+      html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} />`
     }
-      ${!isBusy && !isFollowing && !result.isDone && html` <button class="plain small" onClick=${more}>${result.isBack ? "Older records" : "Newer records"}</button>`}</p>`;
+    <p class="quiet" role="status">
+      ${
+        isFollowing
+          ? "New records appear at the top."
+          : isBusy
+            ? `Reading …${searched}`
+            : result.records.length === 0
+              ? isFiltered
+                ? `No records match.${searched}`
+                : "No records found."
+              : `${plural(result.records.length, "record")}.${searched}${
+                  result.isDone
+                    ? result.isBack
+                      ? " Reached the beginning of the topic."
+                      : " Reached the end of the topic."
+                    : ""
+                }`
+      }
+      ${
+        !isBusy &&
+        !isFollowing &&
+        !result.isDone &&
+        html` <button class="plain small" onClick=${more}>${result.isBack ? "Older records" : "Newer records"}</button>`
+      }
+    </p>
+  `;
 }

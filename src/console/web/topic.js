@@ -25,16 +25,40 @@ const commonTabs = { records: "Records", partitions: "Partitions", groups: "Grou
 
 function Partitions({ topic }) {
   const rates = ratesOf(topic.topic);
-  return html`<div class="wide"><table>
-    <thead><tr><th scope="col" class="number">Partition</th><th scope="col" class="number">Leader</th><th scope="col" class="extra">Replicas</th><th scope="col" class="extra">ISR</th>
-      <th scope="col" class="number extra">Start offset</th><th scope="col" class="number">End offset</th><th scope="col" class="number">Per second</th><th scope="col" class="number">Size</th></tr></thead>
-    <tbody>${topic.partitions.map(
-      (p) => html`<tr key=${p.partition}>
-      <th scope="row" class="number">${p.partition}</th><td class="number ${p.leader == null ? "critical" : ""}">${p.leader ?? "none"}</td>
-      <td class="extra">${p.replicas.join(", ")}</td><td class="extra ${p.isr.length < p.replicas.length ? "warning" : ""}">${p.isr.join(", ")}</td>
-      <td class="number extra">${count(p.start_offset)}</td><td class="number">${count(p.end_offset)}</td>
-      <td class="number">${measured(rates[p.partition])}</td><td class="number">${bytes(p.size_bytes)}</td></tr>`,
-    )}</tbody></table></div>`;
+  return html`
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col" class="number">Partition</th>
+            <th scope="col" class="number">Leader</th>
+            <th scope="col" class="extra">Replicas</th>
+            <th scope="col" class="extra">ISR</th>
+            <th scope="col" class="number extra">Start offset</th>
+            <th scope="col" class="number">End offset</th>
+            <th scope="col" class="number">Per second</th>
+            <th scope="col" class="number">Size</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${topic.partitions.map(
+            (p) => html`
+              <tr key=${p.partition}>
+                <th scope="row" class="number">${p.partition}</th>
+                <td class="number ${p.leader == null ? "critical" : ""}">${p.leader ?? "none"}</td>
+                <td class="extra">${p.replicas.join(", ")}</td>
+                <td class="extra ${p.isr.length < p.replicas.length ? "warning" : ""}">${p.isr.join(", ")}</td>
+                <td class="number extra">${count(p.start_offset)}</td>
+                <td class="number">${count(p.end_offset)}</td>
+                <td class="number">${measured(rates[p.partition])}</td>
+                <td class="number">${bytes(p.size_bytes)}</td>
+              </tr>
+            `,
+          )}
+        </tbody>
+      </table>
+    </div>
+  `;
 }
 
 function Write({ topic, onClose }) {
@@ -56,14 +80,20 @@ function Write({ topic, onClose }) {
     setSent(`Produced to partition ${p} at offset ${count(offset)}.`);
     return false; // keep the dialog open for the next record
   };
-  return html`<${Dialog} title="Produce to ${topic}" action="Produce" onSubmit=${write} onClose=${onClose}>
-    <${Field} label="Key" hint="Records with the same key stay in order."><input name="key" /><//>
-    <${Field} label="Value"><textarea name="value" rows="6" autofocus /><//>
-    <label><input type="checkbox" name="is_null" /> Null value (tombstone): deletes the key in a compacted topic</label>
-    <${Field} label="Headers" hint="One name=value per line."><textarea name="headers" rows="2" /><//>
-    <${Field} label="Partition" hint="Leave empty to partition by key."><input name="partition" type="number" min="0" /><//>
-    ${sent && html`<p class="good" role="status">${sent}</p>`}
-  <//>`;
+  return html`
+    <${Dialog} title="Produce to ${topic}" action="Produce" onSubmit=${write} onClose=${onClose}>
+      <${Field} label="Key" hint="Records with the same key stay in order."><input name="key" /><//>
+      <${Field} label="Value"><textarea name="value" rows="6" autofocus /><//>
+      <label>
+        <input type="checkbox" name="is_null" /> Null value (tombstone): deletes the key in a compacted topic
+      </label>
+      <${Field} label="Headers" hint="One name=value per line."><textarea name="headers" rows="2" /><//>
+      <${Field} label="Partition" hint="Leave empty to partition by key.">
+        <input name="partition" type="number" min="0" />
+      <//>
+      ${sent && html`<p class="good" role="status">${sent}</p>`}
+    <//>
+  `;
 }
 
 export function Topic({ name, tab: chosen, query }) {
@@ -91,9 +121,18 @@ export function Topic({ name, tab: chosen, query }) {
     location.hash = to("topics");
   };
   const records = data.partitions.reduce((sum, p) => sum + (recordsIn(p) ?? 0), 0);
-  return html`<p><a href=${to("topics")}>Topics</a></p>
-    <div class="bar"><h1>${name}</h1><span class="rest" />
-      <${IfWritable}><button class=${isDeadLetterTopic(data) ? "plain" : ""} onClick=${() => setDialog("write")}>Produce a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button><//></div>
+  return html`
+    <p><a href=${to("topics")}>Topics</a></p>
+    <div class="bar">
+      <h1>${name}</h1>
+      <span class="rest" />
+      <${IfWritable}>
+        <button class=${isDeadLetterTopic(data) ? "plain" : ""} onClick=${() => setDialog("write")}>
+          Produce a record
+        </button>
+        <button class="plain" onClick=${() => setDialog("delete")}>Delete</button>
+      <//>
+    </div>
     <${ErrorMessage} error=${error} />
     <dl class="figures">
       <${Figure} name="Records" value=${brief(records)} />
@@ -116,7 +155,21 @@ export function Topic({ name, tab: chosen, query }) {
     ${dialog === "write" && html`<${Write} topic=${name} onClose=${close} />`}
     ${
       dialog === "delete" &&
-      html`<${Dialog} title="Delete ${name}?" action="Delete" danger onSubmit=${remove} onClose=${close}>
-      <p>All its records will be permanently deleted. Type the topic name to confirm.</p><${Field} label="Name"><input name="name" autocomplete="off" autofocus pattern=${name.replaceAll(".", "\\.")} required title=${name} /><//><//>`
-    }`;
+      html`
+        <${Dialog} title="Delete ${name}?" action="Delete" danger onSubmit=${remove} onClose=${close}>
+          <p>All its records will be permanently deleted. Type the topic name to confirm.</p>
+          <${Field} label="Name">
+            <input
+              name="name"
+              autocomplete="off"
+              autofocus
+              pattern=${name.replaceAll(".", "\\.")}
+              required
+              title=${name}
+            />
+          <//>
+        <//>
+      `
+    }
+  `;
 }

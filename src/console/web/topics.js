@@ -49,39 +49,99 @@ export function Topics() {
     await callApi("topics", { method: "POST", body: { topic, ...(partitions && { partitions: Number(partitions) }) } });
     refresh();
   };
-  return html`<h1>Topics</h1><${ErrorMessage} error=${error} />
-    <div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a topic" />
-      <label><input type="checkbox" checked=${withInternal} onInput=${(e) => setInternal(e.target.checked)} /> Show internal topics</label>
-      <span class="rest" /><${IfWritable}><button onClick=${() => setCreating(true)}>Create a topic</button><//></div>
-    <div class="wide"><table>
-      <thead><tr>${Object.keys(columns).map(
-        (name) => html`<th scope="col" class=${name === "Topic" ? "" : `number ${extra.includes(name) ? "extra" : ""}`}
-          aria-sort=${sorting.by === name ? (sorting.sign > 0 ? "ascending" : "descending") : null}><button class="sort" onClick=${() => sort(name)}>${name}</button></th>`,
-      )}
-        <td class="extra" /><th scope="col">Distribution</th><th scope="col">State</th></tr></thead>
-      <tbody>${shown.slice(0, 500).map((t) => {
-        const spread = spreadOf(t);
-        const state = stateOf(t);
-        return html`<tr key=${t.topic}>
-          <th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
-          <td class="number extra">${t.partitions.length}</td><td class="number">${brief(columns.Records(t))}</td>
-          <td class="number extra">${bytes(columns.Size(t))}</td><td class="number extra">${measured(rateOf(t.topic))}</td>
-          <td class="extra"><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td>
-          <td><${Spread} ...${spread} />${spread.hot && html` <span class="warning">partition ${spread.hot.partition}: ${Math.round(spread.hot.share * 100)}%</span>`}</td>
-          <td class=${state.class}>${state.text}</td></tr>`;
-      })}</tbody></table></div>
-    <p class="quiet" role="status">${
-      shown.length === 0
-        ? data.length
-          ? "No matching topics."
-          : "No topics are visible to this user yet."
-        : `${plural(shown.length, "topic")}${shown.length > 500 ? `, of which ${count(500)} are shown` : ""}`
-    }</p>
+  return html`
+    <h1>Topics</h1>
+    <${ErrorMessage} error=${error} />
+    <div class="bar">
+      <${Search} value=${search} onInput=${setSearch} label="Find a topic" />
+      <label>
+        <input type="checkbox" checked=${withInternal} onInput=${(e) => setInternal(e.target.checked)} />${" "}
+        Show internal topics
+      </label>
+      <span class="rest" />
+      <${IfWritable}><button onClick=${() => setCreating(true)}>Create a topic</button><//>
+    </div>
+    <div class="wide">
+      <table>
+        <thead>
+          <tr>
+            ${Object.keys(columns).map(
+              (name) => html`
+                <th
+                  scope="col"
+                  class=${name === "Topic" ? "" : `number ${extra.includes(name) ? "extra" : ""}`}
+                  aria-sort=${sorting.by === name ? (sorting.sign > 0 ? "ascending" : "descending") : null}
+                >
+                  <button class="sort" onClick=${() => sort(name)}>${name}</button>
+                </th>
+              `,
+            )}
+            <td class="extra" />
+            <th scope="col">Distribution</th>
+            <th scope="col">State</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${shown.slice(0, 500).map((t) => {
+            const spread = spreadOf(t);
+            const state = stateOf(t);
+            return html`
+              <tr key=${t.topic}>
+                <th scope="row"><a href=${to("topics", t.topic)}>${t.topic}</a></th>
+                <td class="number extra">${t.partitions.length}</td>
+                <td class="number">${brief(columns.Records(t))}</td>
+                <td class="number extra">${bytes(columns.Size(t))}</td>
+                <td class="number extra">${measured(rateOf(t.topic))}</td>
+                <td class="extra"><${Spark} values=${historyOf(t.topic)} label="Recent throughput" /></td>
+                <td>
+                  <${Spread} ...${spread} />
+                  ${
+                    spread.hot &&
+                    html`
+                      ${" "}
+                      <span class="warning">
+                        partition ${spread.hot.partition}: ${Math.round(spread.hot.share * 100)}%
+                      </span>
+                    `
+                  }
+                </td>
+                <td class=${state.class}>${state.text}</td>
+              </tr>
+            `;
+          })}
+        </tbody>
+      </table>
+    </div>
+    <p class="quiet" role="status">
+      ${
+        shown.length === 0
+          ? data.length
+            ? "No matching topics."
+            : "No topics are visible to this user yet."
+          : `${plural(shown.length, "topic")}${shown.length > 500 ? `, of which ${count(500)} are shown` : ""}`
+      }
+    </p>
     ${
       isCreating &&
-      html`<${Dialog} title="Create a topic" action="Create" onSubmit=${create} onClose=${() => setCreating(false)}>
-      <${Field} label="Name"><input name="topic" required autofocus pattern="[A-Za-z0-9._\\-]{1,249}" title="Letters, digits, dots, underscores and hyphens" /><//>
-      <${Field} label="Partitions" hint="Leave empty to use num.partitions. Records with the same key stay in one partition, in order."><input name="partitions" type="number" min="1" max="10000" /><//>
-    <//>`
-    }`;
+      html`
+        <${Dialog} title="Create a topic" action="Create" onSubmit=${create} onClose=${() => setCreating(false)}>
+          <${Field} label="Name">
+            <input
+              name="topic"
+              required
+              autofocus
+              pattern="[A-Za-z0-9._\\-]{1,249}"
+              title="Letters, digits, dots, underscores and hyphens"
+            />
+          <//>
+          <${Field}
+            label="Partitions"
+            hint="Leave empty to use num.partitions. Records with the same key stay in one partition, in order."
+          >
+            <input name="partitions" type="number" min="1" max="10000" />
+          <//>
+        <//>
+      `
+    }
+  `;
 }
