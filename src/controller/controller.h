@@ -110,7 +110,7 @@ struct ControllerOptions {
   int64_t leader_balance_interval_ms = 300'000;
   int64_t unclean_election_interval_ms = 300'000;
   quotas::Window mutation_quota_window;                           // controller.quota.window.*
-  metadata::ConfigContext config;                                 // `fixed` must outlive the controller
+  metadata::ConfigContext config;                                 // `static_config` must outlive the controller
   std::function<Uuid()> random_uuid;                              // never a reserved id
   std::function<uint64_t()> random = [] { return uint64_t{0}; };  // picks the starting points for replica placement
 };

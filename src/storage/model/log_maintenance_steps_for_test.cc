@@ -202,7 +202,7 @@ task<void> LogScenario::clean() {
     for (auto segment = segments.rbegin(); segment != segments.rend(); ++segment)
       if (segment->base_offset >= round.map_end) round.written_end = segment->base_offset;
     in_progress_.cleaned = clean_naively(naive_, round);
-    write_checkpoint();  // as in broker/cleaner.cc
+    write_checkpoint();  // as in replicas/maintenance/cleaner.cc
     clean_to_ = std::max(clean_to_, outcome->next_dirty);
   }
   // Batches that an aborted round did not reach are unchanged.

@@ -13,8 +13,8 @@ namespace moldau::storage::test {
 
 static constexpr std::array directories = {"/a", "/b"};
 
-// Mirrors broker/directory_logs.cc: a crash during future log promotion can leave the partition in both log
-// directories.
+// Mirrors replicas/directories/directory_logs.cc: a crash during future log promotion can leave the partition in both
+// log directories.
 task<void> LogScenario::open() {
   std::array<std::shared_ptr<Log>, 2> found;
   const bool is_first = run_number_ == 1;
