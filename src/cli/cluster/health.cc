@@ -108,7 +108,7 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
                                            : "none responding: cannot fence brokers, elect leaders or create topics");
   if (!report.controller_id) text += fmt::format("  {:<18}Start controllers until a majority is running\n", "");
   if (!report.unresponsive_voters.empty())
-    text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "missing voters",
+    text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "silent voters",
                         fmt::join(report.unresponsive_voters, ", "));
   text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", size);
   text += problem_line("no leader", health.leaderless, "offline for producers and consumers");
