@@ -4,9 +4,9 @@
 // replication factor 3. Each broker receives 100 unbatched records per second with acks=all. All results except CPU
 // time are deterministic.
 //
-// CPU time covers the nodes' event loop turns, and includes the simulated disk and network instead of kernel time.
-// Simulated time reflects round trips and timers, not computation: a turn takes a few microseconds, and only one runs
-// at a time.
+// CPU time covers the nodes' event loop iterations, and includes the cost of simulating the disk and network instead of
+// kernel time. Simulated time reflects round trips and timers, not computation: each iteration takes a few simulated
+// microseconds, and iterations run one at a time.
 #include <ctime>
 #include <ranges>
 
@@ -35,7 +35,7 @@ double thread_cpu_ms() {
 
 class Run {
  public:
-  // Indexes are small, because the simulated disk has no sparse files.
+  // Uses small index files, because the simulated disk does not support sparse files.
   explicit Run(int brokers) : brokers_(brokers), cluster_(brokers, 1, "log.index.size.max.bytes=1024\n") {
     world_.wire().faults = {.slow = 0, .short_read = 0, .powered_off = 0};
     cluster_.machine(TestCluster::controller_id).disk_faults.slow = 0;
@@ -60,7 +60,8 @@ class Run {
     is_writing_ = false;
     world_.run_for(TestCluster::second_us);
 
-    // The kernel closes a killed process's connections immediately; the simulated network may take five seconds.
+    // Break the connections explicitly: a real kernel closes a killed process's connections immediately, but the
+    // simulated network may take five seconds.
     world_.wire().break_connections(cluster_.machine(failed_broker).host);
     cluster_.kill(failed_broker);
     fail_over(failed_broker, "kill");
@@ -78,7 +79,8 @@ class Run {
 
   [[nodiscard]] int32_t partitions() const { return brokers_ * partitions_per_broker; }
 
-  // A trace line is "TIME WHAT HOST A B". The upper half of a delivery's B is its size.
+  // Updates the cost counters from a trace line of the form "TIME EVENT HOST A B". For a "deliver" event, the upper 32
+  // bits of B are the size in bytes.
   void count(const std::string& line) {
     if (line.contains(" deliver ")) costs_.bytes += std::stoull(line.substr(line.rfind(' ')), nullptr, 16) >> 32;
     if (!line.contains(" turn 10.0.0.")) return;
@@ -124,7 +126,8 @@ class Run {
     return std::ranges::all_of(std::views::iota(1, brokers_ + 1), predicate);
   }
 
-  // Whether every other broker has applied metadata in which `broker` is in all its ISRs, or in none.
+  // Whether every other broker has applied metadata that shows `broker` in the ISR of all of its partitions (if
+  // `is_in_sync`) or of none of them (otherwise).
   bool others_have_applied(int broker, bool is_in_sync) const {
     const auto matches = [=](const metadata::Partition& partition) {
       return !partition.has_replica(broker) || (std::ranges::count(partition.isr, broker) > 0) == is_in_sync;
@@ -163,7 +166,7 @@ class Run {
       });
     };
     for (int32_t partition = 0; partition < partitions(); ++partition) (void)co_await send(partition);
-    // Neighboring partitions have different leaders.
+    // Consecutive partitions have different leaders, so round-robin writes spread the load over all brokers.
     for (int32_t next = 0;;) {
       co_await runtime::sleep_ms(record_interval_ms);
       for (int i = 0; is_writing_ && i < brokers_; ++i) (void)co_await send(next++ % partitions());

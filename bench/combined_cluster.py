@@ -11,9 +11,10 @@ from tests.harness.cluster import Cluster, replicas_on
 from tests.harness.tools import ToolResult
 
 DELETE_TOPICS = 20
-# A broker that is briefly starved of CPU must keep its partitions. Deleted data must be freed immediately.
+# Long timeouts keep a broker that is briefly starved of CPU from being fenced or dropped from the ISR. Deleted segments
+# are removed immediately, to free their memory.
 PROPERTIES = {"broker.session.timeout.ms": "60000", "replica.lag.time.max.ms": "60000", "log.segment.delete.delay.ms": "0"}
-# The harness's other properties are tuned for tests; benchmarks use the defaults.
+# Only these harness properties are kept. The rest are tuned for tests, and benchmarks should use the defaults.
 RETAINED_PROPERTIES = ("process.roles", "node.id", "listeners", "log.dirs", "moldau.http.listener", "controller.quorum.voters",
         "controller.listener.names", "auto.create.topics.enable")
 
@@ -29,13 +30,13 @@ class Tools:
 
 class CombinedCluster(Cluster):
     def __init__(self, kind, port, program=None, shards=None):
-        """`kind` is "moldau" or "kafka"; `program` is another build of Moldau."""
+        """`kind` is "moldau" or "kafka"; `program` is the path of an alternative Moldau binary."""
         directory = pathlib.Path(tempfile.mkdtemp(prefix=f"moldau-bench-{kind}-", dir="/dev/shm"))
         super().__init__(directory, port, Tools(), peers=0, brokers_under_test=3, target=kind, controller=None, shards=shards)
         self.kind, self.topics = kind, {}
         for node in self.brokers:
             node.properties = {key: node.properties[key] for key in RETAINED_PROPERTIES} | PROPERTIES
-            node.properties["offsets.topic.num.partitions"] = "1"  # librdkafka triggers its creation even without joining a group
+            node.properties["offsets.topic.num.partitions"] = "1"  # librdkafka triggers the creation of __consumer_offsets even without joining a group
             node.jvm, node.program = apache_kafka.SHIPPED_JVM, program or node.program
 
     @property

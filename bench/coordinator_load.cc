@@ -6,9 +6,10 @@
 //   group          members join, stabilize and heartbeat; then one leaves, and the group rebalances
 //                  --members 1000 --partitions 3000 --seconds 10
 //
-// Both accept --server 127.0.0.1:9092 and --topic, which must exist. Each transaction writes to all partitions. Commit
-// latency is the EndTxn round trip. Producers use transaction.version 2: leaders add partitions implicitly (KIP-890),
-// and reject the next transaction until the previous one's markers are written.
+// Both subcommands accept --server 127.0.0.1:9092 and --topic; the topic must exist. Each transaction writes to all
+// partitions. Commit latency is the EndTxn round trip. Producers use transaction.version 2 (KIP-890): leaders add
+// partitions to the transaction implicitly, and reject a new transaction until the markers of the previous transaction
+// are written.
 #include <fmt/format.h>
 
 #include <deque>
@@ -54,7 +55,7 @@ struct Run {
 
 struct Commits {
   int64_t count = 0;
-  int64_t retries = 0;  // requests sent before the previous transaction completed
+  int64_t retries = 0;  // requests retried because the previous transaction was still completing
   std::vector<int64_t> latencies_us;
 };
 
@@ -149,8 +150,8 @@ class TransactionalProducer {
   std::string id_;
   Session session_;
   std::pair<ProducerId, ProducerEpoch> producer_;
-  int32_t sequence_ = 0;       // each transaction bumps the epoch and restarts at 0
-  std::deque<Bytes> batches_;  // referenced by requests
+  int32_t sequence_ = 0;       // restarts at 0 because each transaction bumps the epoch
+  std::deque<Bytes> batches_;  // owns the batch data that requests point to
 };
 
 task<void> write_transactions(Run& run, int64_t number, Commits& commits) {
@@ -183,10 +184,10 @@ task<void> run_transactions(Run& run) {
 // --- consumer group ---
 
 struct Members {
-  std::map<std::string, std::set<std::pair<Uuid, int32_t>>> owned;  // by member
+  std::map<std::string, std::set<std::pair<Uuid, int32_t>>> owned;  // assigned partitions by member id
   size_t partitions = 0;                                            // total owned partitions
   int64_t heartbeats = 0;
-  int64_t revocations = 0;  // number of revocations
+  int64_t revocations = 0;  // assignments that revoked at least one partition
   bool is_done = false;
 
   void set(const std::string& member, std::set<std::pair<Uuid, int32_t>> assignment) {
@@ -252,7 +253,7 @@ task<void> run_member(Run& run, int64_t number, Members& members, const bool& sh
   }
 }
 
-// Waits until all partitions are owned, and returns that time.
+// Waits until every partition is assigned to a member, then returns the current time in microseconds.
 task<int64_t> wait_until_assigned(const Run& run, const Members& members) {
   while (std::cmp_not_equal(members.partitions, run.partitions))
     co_await sleep_until(Shard::current().now_us() + 5'000);

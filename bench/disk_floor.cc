@@ -25,7 +25,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr int total_files = 64;
 constexpr int batches_per_file = 5;
-constexpr size_t batch_bytes = 16384 + 72;  // one record; ends inside a page, which the next append writes again
+constexpr size_t batch_bytes = 16384 + 72;  // one record; not page-aligned, so the next append rewrites a page
 constexpr off_t max_file_bytes = 16 << 20;  // models segment.bytes
 constexpr int retained_files = 2;           // models retention
 
@@ -100,7 +100,7 @@ class File {
   off_t size_bytes_ = 0;
 };
 
-// Returns the number of bytes made durable before `until`.
+// Appends and syncs in a loop. Returns the number of bytes made durable before `deadline`.
 uint64_t write_and_sync(const std::string& directory, int thread, int files_count, Clock::time_point until) {
   std::vector<std::unique_ptr<File>> files;
   for (int i = 0; i < files_count; ++i)

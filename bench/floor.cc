@@ -1,6 +1,6 @@
-// moldau_floor: the minimal broker, a lower bound for the cost of a real one. It appends the batches of Produce
-// requests to a single file and answers Fetch requests from it. It has no topics, no validation, and an array as its
-// only index.
+// moldau_floor: a minimal broker that gives a lower bound on the cost of a real broker. It appends the batches of
+// Produce requests to a single file and serves Fetch requests from that file. It has no topics and no validation, and
+// its only index is an in-memory array.
 //
 //   moldau_floor PORT FILE
 #include <algorithm>
@@ -24,7 +24,7 @@ namespace {
 using runtime::FilePtr;
 using runtime::OutputPart;
 
-// The only log. `batches` contains the start of each batch.
+// The broker's single log. `batches` holds the base offset and file position of each batch.
 struct FloorLog {
   struct Batch {
     int64_t offset;
@@ -37,10 +37,10 @@ struct FloorLog {
   runtime::Signal appended;
 };
 
-// Collects the responses to all frames of one read, and sends them together.
+// Collects the responses to all requests from one socket read, and sends them together.
 struct ResponseBuffer {
   Bytes bytes;
-  std::vector<OutputPart> parts;  // send() sets their views, because `bytes` may be reallocated until then
+  std::vector<OutputPart> parts;  // byte views are filled in by send(), because `bytes` may still be reallocated
   std::vector<std::pair<size_t, size_t>> ranges;
   size_t done = 0;
 

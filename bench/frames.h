@@ -15,7 +15,7 @@ namespace moldau::bench {
 using runtime::Connection;
 using runtime::task;
 
-inline constexpr int16_t produce_version = 9;  // flexible, but still has topic names
+inline constexpr int16_t produce_version = 9;  // a flexible version that still uses topic names, not ids
 inline constexpr int16_t fetch_version = 12;
 
 // Splits the input of a connection into frames.
@@ -25,7 +25,8 @@ class FrameStream {
   explicit FrameStream(Connection& connection, size_t max_read_bytes = SIZE_MAX)
       : connection_(connection), max_read_bytes_(max_read_bytes), buffer_(256 * 1024) {}
 
-  // Returns the next frame without its length prefix, or null if it is incomplete. Valid until the next fill().
+  // Returns the next frame without its length prefix, or nullopt if no complete frame is buffered. The view is valid
+  // until the next fill().
   std::optional<ByteView> next_frame() {
     const size_t buffered = end_ - begin_;
     if (buffered < 4) return std::nullopt;

@@ -10,7 +10,7 @@ import time
 from tests.harness.node import moldau_binary
 
 TOPIC_PARTITIONS = 1000
-RECORDS_PER_PARTITION = 6  # keys are spread at random; with six per partition, few stay empty
+RECORDS_PER_PARTITION = 6  # keys hash to random partitions, so six records each leaves few partitions empty
 
 
 def command(*arguments, stdin=None):
@@ -36,7 +36,7 @@ def idle_rss_kb(pid, settle_seconds=3):
 
 
 def measure(node, partitions, settings=()):
-    """Starts a Node and measures it. `settings` are topic configs."""
+    """Starts `node` and returns its memory and startup statistics. `settings` are topic configs."""
     node.start()
     try:
         create(node.bootstrap, "warm", 1)
@@ -47,15 +47,15 @@ def measure(node, partitions, settings=()):
         create_seconds = time.monotonic() - start_time
         after_kb = idle_rss_kb(node.process.pid)
         node.stop(seconds=600)
-        started = node.start(seconds=600)
+        startup_seconds = node.start(seconds=600)
         for number in range(0, partitions, TOPIC_PARTITIONS):
             produce_sample(node.bootstrap, f"idle-{number // TOPIC_PARTITIONS}", min(TOPIC_PARTITIONS, partitions - number))
         written_kb = idle_rss_kb(node.process.pid)
         node.stop(seconds=600)
-        started_with_records = node.start(seconds=600)
+        startup_with_records_seconds = node.start(seconds=600)
         restarted_kb = idle_rss_kb(node.process.pid)
         return {"partitions": partitions, "kib_each": (after_kb - before_kb) / partitions, "made_seconds": create_seconds,
-                "start_seconds": started, "kib_each_written": (written_kb - before_kb) / partitions,
-                "start_with_records_seconds": started_with_records, "kib_each_after_start": (restarted_kb - before_kb) / partitions}
+                "start_seconds": startup_seconds, "kib_each_written": (written_kb - before_kb) / partitions,
+                "start_with_records_seconds": startup_with_records_seconds, "kib_each_after_start": (restarted_kb - before_kb) / partitions}
     finally:
         node.kill()

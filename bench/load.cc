@@ -110,7 +110,7 @@ Bytes produce_frame(const Load& load, int64_t partition, ByteView batch) {
   return request_frame(request, produce_version);
 }
 
-// Returns the error code in the response to produce_frame.
+// Returns the error code from the response to a request built by produce_frame().
 ErrorCode produce_error(ByteView frame) {
   const auto response = protocol::decode<protocol::ProduceResponse>(response_body(frame, true), produce_version);
   if (!response || response->responses.empty()) return ErrorCode::unknown_server_error;
@@ -131,7 +131,7 @@ struct Window {
   std::deque<int64_t> due_us;  // with --rate: scheduled send times of in-flight requests
   bool is_finished = false;
   runtime::Signal acknowledged;
-  runtime::Signal sent;  // also signaled when done
+  runtime::Signal sent;  // also signaled when the sender finishes
 };
 
 task<void> send_all(Load& load, Connection& connection, ByteView frame, Window& window) {
@@ -198,7 +198,8 @@ task<void> run_producer(Load& load, int64_t index, int64_t now_ms) {
       load.bytes += static_cast<int64_t>(batch.size());
     }
     --window.in_flight;
-    // The sender wakes only after all responses from this read are handled, so it sends the next requests together.
+    // The sender resumes only after all responses from this socket read have been handled, so it can send the next
+    // requests in a single write.
     window.acknowledged.notify_all();
   }
   co_await sender.join();
@@ -218,8 +219,8 @@ Bytes fetch_frame(const Load& load, int64_t partition, int64_t offset, int32_t m
   return request_frame(request, fetch_version);
 }
 
-// Calls f(batch) for each complete batch in the response. Returns the offset after the last one, or `offset` if there
-// is none.
+// Calls f(batch) for each complete batch in a Fetch response. Returns the offset after the last batch, or `offset` if
+// there are no batches.
 template <class F>
 int64_t for_each_batch(ByteView frame, int64_t offset, F f) {
   const auto response = protocol::decode<protocol::FetchResponse>(response_body(frame, true), fetch_version);
@@ -259,7 +260,8 @@ task<void> run_consumer(Load& load, int64_t index) {
   }
 }
 
-// The last 8 bytes of the value hold the send time. Only the one-byte header count follows them in the batch.
+// Position of the send timestamp, in bytes from the end of the batch: it occupies the last 8 bytes of the value, which
+// are followed only by the one-byte header count.
 constexpr size_t sent_at_from_end = 9;
 
 task<void> consume_latencies(Load& load, int64_t offset, int64_t& received) {

@@ -58,7 +58,7 @@ struct Counts {
   bool is_done = false;
   uint64_t large = 0;
   uint64_t small = 0;       // appends to the neighboring partition
-  uint64_t long_turns = 0;  // with more than a millisecond of work
+  uint64_t long_turns = 0;  // iterations with over 1 ms of work
   int64_t max_turn_us = 0;
 };
 
@@ -79,7 +79,8 @@ int64_t thread_cpu_us() {
   return used.tv_sec * 1'000'000 + used.tv_nsec / 1000;
 }
 
-// This task runs once per event loop turn, so the CPU time between two runs is the work of one turn.
+// This task resumes once per event loop iteration, so the CPU time between two resumptions is the cost of one
+// iteration.
 task<void> watch_turns(Counts& counts) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t end_us = shard.read_clock_us() + duration_us;
@@ -118,7 +119,7 @@ task<void> measure(runtime::Environment& environment, std::string directory, pro
   scope.spawn(append_repeatedly(*logs[1], text_batch(protocol::Codec::none, 100), counts, true));
   scope.spawn(watch_turns(counts));
   co_await scope.join();
-  std::printf("neighbor %.0f appends/s; large %.0f batches/s; event loop turns over 1 ms: %llu, longest %lld us\n",
+  std::printf("neighbor %.0f appends/s; large %.0f batches/s; event loop iterations over 1 ms: %llu, longest %lld us\n",
               static_cast<double>(counts.small) * 1e6 / duration_us,
               static_cast<double>(counts.large) * 1e6 / duration_us, static_cast<unsigned long long>(counts.long_turns),
               static_cast<long long>(counts.max_turn_us));

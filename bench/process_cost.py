@@ -9,7 +9,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 
 def cpu_seconds(pid):
     """Returns the user and system time of the process so far."""
-    return time.clock_gettime(~pid << 3 | 2)  # the clock of clock_getcpuclockid(3); /proc has only whole ticks
+    return time.clock_gettime(~pid << 3 | 2)  # the clock id that clock_getcpuclockid(3) returns; /proc has only tick resolution
 
 
 def resident_mb(pid):
@@ -38,14 +38,14 @@ class Window:
 
     def __init__(self, pids):
         self.pids, self.compilers = pids, compiler_seconds(pids)
-        self.start_time = self.clocks()
+        self.start_clocks = self.clocks()
 
     def clocks(self):
         return time.monotonic(), sum(map(cpu_seconds, self.pids)), idle_seconds()
 
     def cost(self):
         """Returns CPU usage excluding JIT compilation, the JIT's share, and overall machine utilization."""
-        seconds, used, idle = (now - then for now, then in zip(self.clocks(), self.start_time))
-        compiling = sum(now - self.compilers.get(thread, 0) for thread, now in compiler_seconds(self.pids).items())
-        return {"cpu_seconds": used - compiling, "cores": (used - compiling) / seconds,
-                "compiling_share": compiling and compiling / used, "busy_share": 1 - idle / seconds}
+        seconds, used, idle = (now - then for now, then in zip(self.clocks(), self.start_clocks))
+        jit_seconds = sum(now - self.compilers.get(thread, 0) for thread, now in compiler_seconds(self.pids).items())
+        return {"cpu_seconds": used - jit_seconds, "cores": (used - jit_seconds) / seconds,
+                "compiling_share": jit_seconds and jit_seconds / used, "busy_share": 1 - idle / seconds}

@@ -21,7 +21,7 @@ namespace moldau::bench {
 
 using runtime::OutputPart;
 
-// `program subcommand --KEY VALUE ...`
+// Command-line options, parsed from `program subcommand --KEY VALUE ...`.
 class Settings {
  public:
   Settings(int argc, char** argv) {
@@ -46,7 +46,7 @@ inline int64_t percentile(std::vector<int64_t>& values, double fraction) {
   return values[std::min(values.size() - 1, static_cast<size_t>(fraction * static_cast<double>(values.size())))];
 }
 
-// Reads the system's clock, because the shard's own clock advances only once per turn of its loop.
+// Reads the monotonic clock directly, because the shard's cached time advances only once per event loop iteration.
 inline int64_t precise_us() {
   return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now().time_since_epoch())
       .count();
@@ -80,7 +80,7 @@ inline task<ByteView> receive(FrameStream& frames) {
   }
 }
 
-// A connection with one request at a time.
+// A connection with at most one request in flight. Exits the process on connection or decoding errors.
 class Session {
  public:
   explicit Session(std::unique_ptr<Connection> connection)
@@ -116,8 +116,8 @@ inline void check_ok(protocol::ErrorCode error, const char* operation) {
   std::_Exit(1);
 }
 
-// Retries until a coordinator is available; the first request creates its internal topic. `type` is 0 for groups and 1
-// for transactions.
+// Retries FindCoordinator until a coordinator is available. The first request triggers the creation of the
+// coordinator's internal topic. `key_type` is 0 for groups and 1 for transactions.
 inline task<void> find_coordinator(Session& session, const std::string& key, int8_t type) {
   protocol::FindCoordinatorRequest request;
   request.key_type = type;

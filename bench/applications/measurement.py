@@ -17,8 +17,8 @@ APPLICATION = ROOT / "build" / "programs" / "bench-application"
 CLIENTS = ("franz-go", "librdkafka")
 MAX_BUSY_SHARE = 0.9  # across all cores; above this, the machine is saturated
 MIN_RATE_SHARE = 0.97  # fraction of the target rate
-MAX_JIT_SHARE = 0.05  # JIT share of CPU time in a warm JVM
-WARMUP_SECONDS = 10  # per step
+MAX_JIT_SHARE = 0.05  # a JVM is warm once JIT compilation uses less than this share of its CPU time
+WARMUP_SECONDS = 10  # duration of each warm-up run
 JIT_TIMEOUT_SECONDS = 3
 
 
@@ -29,7 +29,9 @@ def build_application():
 
 @contextlib.contextmanager
 def profiler(pids, file):
-    """Yields a function that sends "enable" or "disable" to perf, which is too slow to start inside the window."""
+    """Starts perf with recording disabled, and yields a function that sends it "enable" or "disable". Starting perf
+    inside the measurement window would take too long.
+    """
     if not file:
         yield lambda command: None
         return
@@ -80,7 +82,9 @@ def run_application(cluster, load, client, seconds, profile=None):
 
 
 def measure(cluster, load, client, seconds, profile=None):
-    """Returns the results of one round. Requests are counted outside the window, because scraping metrics costs CPU."""
+    """Returns the results of one round. Request counters are read outside the measurement window, because scraping
+    metrics costs CPU.
+    """
     if cluster.kind == "kafka":
         return run_application(cluster, load, client, seconds, profile)
     before = {api: requests_served(cluster, api) for api in ("Fetch", "Produce")}
@@ -91,8 +95,8 @@ def measure(cluster, load, client, seconds, profile=None):
 
 def warm_up(step, max_seconds):
     """Calls step(seconds) to put load on Apache Kafka until JIT compilation subsides or time runs out."""
-    until = time.monotonic() + max_seconds
-    while (remaining := until - time.monotonic()) >= 1:
+    deadline = time.monotonic() + max_seconds
+    while (remaining := deadline - time.monotonic()) >= 1:
         stats = step(min(WARMUP_SECONDS, int(remaining)))
         print(f"warming Apache Kafka: {stats['cpu_us']:,.1f} µs per record, {stats['compiling_share']:.0%} compiling", file=sys.stderr)
         if stats["compiling_share"] < MAX_JIT_SHARE:
@@ -100,9 +104,11 @@ def warm_up(step, max_seconds):
 
 
 def wait_for_compilers(pids):
-    """JIT compilation continues after the load stops, and would take CPU away from the next server."""
-    until = time.monotonic() + JIT_TIMEOUT_SECONDS
-    while (before := sum(compiler_seconds(pids).values())) and time.monotonic() < until:
+    """Waits for JIT compilation to finish. It continues after the load stops, and would take CPU away from the next
+    server being measured.
+    """
+    deadline = time.monotonic() + JIT_TIMEOUT_SECONDS
+    while (before := sum(compiler_seconds(pids).values())) and time.monotonic() < deadline:
         time.sleep(0.2)
         if sum(compiler_seconds(pids).values()) - before < 0.02:
             return
@@ -110,11 +116,11 @@ def wait_for_compilers(pids):
 
 def run_interleaved(clusters, rounds, measure_one):
     """Calls measure_one(name) for each of {name: cluster} in each round. Returns {name: {metric: median}}."""
-    def turn(name):
+    def measure_when_quiet(name):
         wait_for_compilers([pid for cluster in clusters.values() for pid in cluster.pids])
         return measure_one(name)
 
-    runs = [{name: turn(name) for name in clusters} for _ in range(rounds)]
+    runs = [{name: measure_when_quiet(name) for name in clusters} for _ in range(rounds)]
     return {name: {metric_name: statistics.median(run[name][metric_name] for run in runs) for metric_name in runs[0][name]} for name in clusters}
 
 

@@ -92,16 +92,18 @@ def cpu_cost(server, write):
 
 
 def memory_cost(server, write):
-    """The first write also allocates buffers and loads code, so the per-message cost is taken from a second write."""
+    """Measures memory per pending message. Only the second write counts, because the first also allocates buffers
+    and loads code.
+    """
     def settled_mb():
         time.sleep(5 if isinstance(server, Moldau) else 60)  # RabbitMQ returns most of its memory only after half a minute
         return resident_mb(server.process.pid)
 
     write()
-    half = settled_mb()
+    first_write_mb = settled_mb()
     written = write()
-    full = settled_mb()
-    return {"memory in MB": full, "bytes per message": (full - half) * 1e6 / written}
+    second_write_mb = settled_mb()
+    return {"memory in MB": second_write_mb, "bytes per message": (second_write_mb - first_write_mb) * 1e6 / written}
 
 
 def equal_delays(server, args):
@@ -127,10 +129,12 @@ def waiting_distinct(server, args):
 
 
 def restart(server, args):
-    """The first message is due tomorrow. Those that overtake it have only 10 bytes, so that the logs fit in memory."""
+    """Measures how soon delivery resumes after a restart. The first message stays pending for a day, while many
+    later messages are delivered. Those are only 10 bytes each, so that the logs fit in memory.
+    """
     server.write_each([DAY_MS])
     written = 0
-    while written < args.delivered:  # in chunks: each reuses one timestamp, which must not be older than the delay
+    while written < args.delivered:  # write in chunks: each chunk has a single timestamp, which must not get older than the delay
         written += server.write(min(args.delivered - written, 500_000), DELAY_MS, "--size", 10)
     server.read(written)
     server.write_each([DELAY_MS])  # becomes due while the node is down
@@ -146,7 +150,7 @@ def restart(server, args):
 
 
 LOADS = {load.__name__.replace("_", "-"): load for load in (equal_delays, random_delays, trickle, waiting_equal, waiting_distinct, restart)}
-RABBITMQ_LOADS = (equal_delays, waiting_equal)  # only the message at the head of a queue can expire
+RABBITMQ_LOADS = (equal_delays, waiting_equal)  # equal delays only: RabbitMQ expires messages only at the head of a queue
 
 
 def measure(directory, args):

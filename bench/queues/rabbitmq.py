@@ -14,7 +14,7 @@ from queues import programs
 
 SCRIPTS = pathlib.Path("/usr/lib/rabbitmq/bin")
 PERF_TEST = "com.rabbitmq:perf-test:2.22.1"  # RabbitMQ's official load generator
-INSTALLED = programs.ROOT / "build" / "programs" / "rabbitmq-perf-test"
+PERF_TEST_DIRECTORY = programs.ROOT / "build" / "programs" / "rabbitmq-perf-test"
 # A message that expires in the queue "waiting" goes to the queue "due".
 EXCHANGE = "bench"
 WAITING_ARGUMENTS = {"x-dead-letter-exchange": EXCHANGE, "x-dead-letter-routing-key": "due"}
@@ -29,7 +29,7 @@ def install():
         sudo = [] if os.geteuid() == 0 else ["sudo"]
         for command in (["update-rc.d", "rabbitmq-server", "disable"], ["service", "rabbitmq-server", "stop"]):
             subprocess.run([*sudo, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    maven.download(INSTALLED, PERF_TEST)
+    maven.download(PERF_TEST_DIRECTORY, PERF_TEST)
 
 
 def definitions(kind):
@@ -74,7 +74,7 @@ class RabbitMq:
         return "completed with" in (self.directory / "output.log").read_text()
 
     def load(self, *options):
-        programs.run("java", "-cp", INSTALLED / "lib" / "*", "com.rabbitmq.perf.PerfTest", "--uri", f"amqp://guest:guest@127.0.0.1:{self.port}",
+        programs.run("java", "-cp", PERF_TEST_DIRECTORY / "lib" / "*", "com.rabbitmq.perf.PerfTest", "--uri", f"amqp://guest:guest@127.0.0.1:{self.port}",
                      "--predeclared", *options)
 
     def write(self, messages, delay_ms):

@@ -53,9 +53,9 @@ class Target:
 def compare(title, rounds):
     """Prints the medians, and the median ratio of Moldau to Apache Kafka within a round."""
     for metric_name in ("rate", "per_cpu_second"):
-        ours, theirs = ([results[kind][metric_name] for results in rounds] for kind in ("moldau", "kafka"))
-        ratio = statistics.median(a / b for a, b in zip(ours, theirs))
-        print(f"{title + ', ' + metric_name.replace('_', ' '):60}{statistics.median(ours):>14,.0f}{statistics.median(theirs):>14,.0f}{ratio:>9.2f}", flush=True)
+        moldau_samples, kafka_samples = ([results[kind][metric_name] for results in rounds] for kind in ("moldau", "kafka"))
+        ratio = statistics.median(a / b for a, b in zip(moldau_samples, kafka_samples))
+        print(f"{title + ', ' + metric_name.replace('_', ' '):60}{statistics.median(moldau_samples):>14,.0f}{statistics.median(kafka_samples):>14,.0f}{ratio:>9.2f}", flush=True)
 
 
 def measure(directory, args):

@@ -53,7 +53,7 @@ struct Run {
   runtime::Signal all_joined;
   int64_t started_us = 0;
   int64_t end_us = 0;
-  int64_t records = 0;  // accepted
+  int64_t records = 0;  // records accepted so far
   int64_t fetches = 0;
 
   [[nodiscard]] bool is_done() const { return Shard::current().now_us() >= end_us || records >= max_records; }

@@ -10,7 +10,7 @@ import (
 // arrivals tracks when each record reached one consumer, or was acknowledged.
 type arrivals struct {
 	name  string
-	times []time.Duration // indexed by record number; 0 until it arrives
+	times []time.Duration // indexed by record number; 0 until the record arrives
 	count atomic.Int64
 }
 

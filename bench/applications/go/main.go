@@ -109,7 +109,7 @@ func main() {
 		consumer.waitFor(plan.records)
 		endToEnd = append(endToEnd, consumer.latencies(plan)...)
 	}
-	// A duplicate at the end of a log may not have reached a consumer yet.
+	// Also check the end offsets, because a duplicate at the end of a log may not have reached any consumer yet.
 	if stored := endOffsets(o).sum() - from.sum(); stored != int64(plan.records) {
 		log.Fatalf("%d records were sent, but the logs have %d", plan.records, stored)
 	}

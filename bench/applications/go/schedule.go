@@ -43,7 +43,8 @@ func (s *schedule) due(number int) time.Duration {
 	return s.start + (time.Duration(number-s.firstScheduled) * s.interval).Truncate(s.tick)
 }
 
-// Calls send for each record when it is due. Go's own timers may be a millisecond late, which would count as latency.
+// Calls send for each record when it is due. Uses a timerfd, because Go's own timers may fire a millisecond late, which
+// would count as latency.
 func (s *schedule) run(send func(number int)) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK)
 	check(err)
