@@ -55,7 +55,7 @@ void BadNode::corrupt() {
   older_ = std::move(files);
 }
 
-// Segments get about half of all corruptions, and all fault kinds are equally likely.
+// Picks a random corruption. About half of all corruptions hit segment files, and all fault kinds are equally likely.
 std::optional<Corruption> BadNode::draw_corruption(const Files& files) {
   runtime::simulated::Random& random = world_.random();
   const bool wants_segment = random.chance(0.4);

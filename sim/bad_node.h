@@ -1,8 +1,8 @@
-// BadNode: repeatedly corrupts the files of one broker in a cluster. If that broker cannot rejoin, it replaces the
-// disk, as an operator would.
+// FaultyNode: repeatedly corrupts the files of one broker in a cluster. If that broker cannot rejoin, FaultyNode
+// replaces its disk, as an operator would.
 //
-// The same broker is used throughout a world. Corruption in old segments can go unnoticed while a broker is in every
-// ISR, so there is no way to tell when it would be safe to corrupt another one. Owned by Faults.
+// The same broker is targeted throughout a simulation run. Corruption in old segments can go unnoticed while the broker
+// is in every ISR, so corrupting a second broker could destroy the last intact copy of a record. Owned by Faults.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ class BadNode {
 
   Server& broker;
 
-  // Corrupts a file while the broker is running, or after stopping or killing it.
+  // Corrupts a file, either while the broker is running or after stopping or killing the broker.
   void inject_fault();
 
  private:
@@ -30,7 +30,7 @@ class BadNode {
 
   runtime::simulated::World& world_;
   CrashPolicy& crash_policy_;
-  Files older_;  // the volume before the last corruption
+  Files older_;  // the files as they were before the last corruption
 };
 
 }  // namespace moldau::sim

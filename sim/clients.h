@@ -1,6 +1,7 @@
-// Clients: the client processes of a world, each on its own machine. A killed client is restarted after a delay.
+// Clients: the client processes of a simulation run, each on its own machine. A killed client is restarted after a
+// delay.
 //
-// Owned by the scenario, for as long as the world runs.
+// Owned by the scenario; must stay alive for the whole run.
 #pragma once
 
 #include <map>
@@ -17,7 +18,8 @@ class Clients {
 
   explicit Clients(runtime::simulated::World& world) : world_(world) {}
 
-  // A killed group member may stay down permanently, as long as another member remains.
+  // Adds a client and starts it. If it is a group member (`is_member`), it may stay down permanently after being
+  // killed, as long as another member remains.
   void add(const std::string& host, Main main, bool is_member = false);
   void kill(const std::string& host);
   // From now on, killed clients are not restarted.

@@ -39,8 +39,9 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
   FetchRequest request;
   request.replica_id = request.replica_state.replica_id = replicas::debugging_consumer_id;
   request.max_bytes = 1 << 20;
-  request.session_epoch = -1;  // no session
-  // Compaction removes the records of aborted transactions, so they must not count.
+  request.session_epoch = -1;  // no fetch session
+  // Use read_committed: compaction removes the records of aborted transactions, so replicas may legitimately differ in
+  // those records.
   constexpr auto isolation = client::Isolation::read_committed;
   request.isolation_level = static_cast<int8_t>(isolation);
   auto& topic = request.topics.emplace_back();
@@ -76,8 +77,8 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
   co_return read.next_offset;
 }
 
-// Reads the replica from the target offset to `end`, or only its watermarks if that range is empty. Returns an error
-// message, or an empty string on success.
+// Reads the replica from the target offset up to `end`. If that range is empty, only fetches the log start offset and
+// high watermark. Returns an error message, or an empty string on success.
 task<std::string> read_replica(Cluster& cluster, Replica& replica, FetchTarget target, int64_t end) {
   do {
     const auto next = co_await fetch_from(cluster, replica, target);
@@ -159,7 +160,7 @@ task<void> compare_replicas(runtime::Environment& environment, const Workload& w
     std::string current_problem = co_await compare_all(cluster, workload);
     co_await cluster.close();
     if (!current_problem.empty()) co_await runtime::sleep_ms(300);
-    problem = std::move(current_problem);  // the waiting scenario resumes immediately if this is empty
+    problem = std::move(current_problem);  // assign last: the scenario resumes as soon as this is empty
   }
 }
 

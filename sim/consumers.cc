@@ -22,7 +22,8 @@ task<void> consume(runtime::Environment& environment, Workload& workload, std::s
       if (!co_await poll(fetcher, workload, reader)) break;
       if (random.chance(workload.draining ? 0.5 : 0.1) && !co_await commit(cluster, workload, reader)) break;
       if (random.chance(0.05) && (co_await fetch_committed(cluster, workload, group)).empty()) break;
-      // With transactions, a timestamp lookup may return an aborted record, which the checker cannot see.
+      // Skip timestamp lookups in runs with transactions: a lookup may return an aborted record, which the checker
+      // never sees.
       if (!workload.history.has_transactions && random.chance(0.1))
         co_await look_up_timestamp(cluster, workload, random);
     }

@@ -1,9 +1,10 @@
 // CrashPolicy: decides which broker in a cluster may be killed, lose power or lose its disk without losing committed
 // records.
 //
-// With min.insync.replicas=2, only one replica at a time may lose its records. The controller also distrusts a broker
-// after an unclean shutdown, whether or not it lost anything (KIP-966). So from the time one broker loses records until
-// it is back in sync, no other broker may crash. Crashes that lose no records may overlap.
+// With min.insync.replicas=2, a committed record may exist on only two replicas, so only one replica at a time may lose
+// records. In addition, the controller no longer considers a broker an eligible leader after an unclean shutdown, even
+// if the broker lost nothing (KIP-966). So from the time one broker loses records until it is back in the ISR, no other
+// broker may crash. Crashes that lose no records may overlap.
 #pragma once
 
 #include <map>
@@ -19,8 +20,8 @@ class CrashPolicy {
   // `controllers` is empty for a standalone node.
   explicit CrashPolicy(std::vector<Server*> controllers) : controllers_(std::move(controllers)) {}
 
-  // Whether this running broker may crash now. If so, the caller must crash it. `loses_records` means that it will lose
-  // some or all of its records.
+  // Whether this running broker may crash now. If so, the crash is recorded, and the caller must carry it out.
+  // `loses_records` means that the broker will lose some or all of its records.
   [[nodiscard]] bool permit(const Server& broker, bool loses_records);
   // Whether all brokers may lose power simultaneously while `victim` loses flushed records. If so, the caller must
   // crash them all.

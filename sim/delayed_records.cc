@@ -67,7 +67,7 @@ void check_delivery(const client::FetchedRecord& fetched, int64_t now_ms, Worklo
   if (std::exchange(record.is_delivered, true))
     workload.violations.push_back(
         fmt::format("delayed record {} was delivered again, at offset {}", value, fetched.offset));
-  // A later record may be delivered first only if it was due before this one was committed.
+  // A record with a later due time may overtake this record only if it fell due before this record was committed.
   const int64_t offset = source_offset(fetched);
   const auto entry = workload.delivered.emplace(record.due_ms, offset).first;
   for (const auto& [due_ms, other] : std::ranges::subrange(std::next(entry), workload.delivered.end()))

@@ -1,5 +1,6 @@
-// EpochMember: a member of a group with server-side assignment (KIP-848, KIP-1071). It commits before releasing revoked
-// partitions, and keeps consuming the rest. Occasionally it commits with a stale member epoch, or leaves.
+// EpochMember: a member of a group with server-side assignment (KIP-848, KIP-1071). It commits offsets before releasing
+// revoked partitions, and keeps consuming the partitions that it retains. Occasionally it commits with a stale member
+// epoch, or leaves the group.
 //
 // `GroupMembership` implements the protocol, with the same interface as client::ConsumerMembership.
 #pragma once
@@ -94,7 +95,7 @@ class EpochMember {
   runtime::simulated::Random& random_;
   GroupMembership membership_;
   const std::string identity_;
-  client::CommittingMember previous_self_;  // identity before the last heartbeat
+  client::CommittingMember previous_self_;  // member id and epoch before the last heartbeat
   std::optional<client::Fetcher> fetcher_;
   size_t membership_index_ = 0;  // index into History::memberships
   bool has_membership_ = false;

@@ -13,8 +13,9 @@ using runtime::simulated::World;
 
 namespace {
 
-// Draws a clock offset in hours. Any two distinct values differ by more than the largest correction that the node
-// accepts. They are further apart with power loss, because a node accepts a larger jump after a reboot.
+// Picks a random wall clock offset, in hours. Any two distinct offsets differ by more than the largest clock change
+// that a node accepts as a legitimate correction. Runs with power loss use more widely spaced offsets, because a node
+// accepts a larger change after a reboot.
 int64_t draw_leap_hours(Random& random, bool machine_goes_down) {
   static constexpr int64_t without_power_loss[] = {-200, -26, -5, 0, 0, 3, 12, 48, 400, 8800, 90'000};
   static constexpr int64_t with_power_loss[] = {-9000, -200, -60, 0, 0, 30, 80, 400, 8800, 90'000};
@@ -30,7 +31,7 @@ Faults::Faults(const Plan& plan, World& world, Targets targets)
 
 // --- scheduling ---
 
-// Runs `fault` repeatedly, at random intervals of `every_us` on average.
+// Runs `fault` repeatedly, at random intervals that average `interval_us`. An interval of 0 disables the fault.
 void Faults::repeat(int64_t every_us, std::function<void()> fault) {
   if (every_us == 0) return;
   const int64_t wait_us = world_.random().between(every_us / 4, every_us * 7 / 4);
@@ -104,7 +105,8 @@ std::vector<Server*> Faults::servers() const {
   return all;
 }
 
-// Draws no random number for a single node, so that single-node seeds keep their behavior.
+// Consumes no random number when there is only one broker, so that existing single-node seeds still produce the same
+// runs.
 Server& Faults::pick_broker() {
   const size_t count = targets_.brokers.size();
   return *targets_.brokers[count == 1 ? 0 : world_.random().below(count)];
@@ -126,8 +128,8 @@ std::pair<std::string, std::string> Faults::pick_link() {
 
 // --- crashes and shutdowns ---
 
-// Worlds with power loss also have process kills. A kill preserves the page cache, including data that a failed sync
-// did not write to the disk.
+// Runs with power loss also include process kills. A kill preserves the page cache, including data that a failed fsync
+// did not write to disk.
 void Faults::crash_broker() {
   Server& broker = pick_broker();
   if (!broker.machine.is_running()) return;
@@ -143,7 +145,8 @@ void Faults::replace_disk() {
   if (broker.machine.is_running() && crash_policy_.permit(broker, true)) world_.replace_disk(broker.machine);
 }
 
-// Every acknowledged record is on the disks of at least two brokers, so one disk may be lost.
+// Simulates a cluster-wide power loss in which one broker also loses its disk or a sector. This must be survivable,
+// because every acknowledged record is on the disks of at least two brokers.
 void Faults::black_out() {
   // A broker that has not yet created a replica's log cannot prove after a power loss that it kept all records. If
   // another broker lost its disk at the same time, partitions would stay leaderless.
@@ -213,7 +216,7 @@ void Faults::start_long_outage() {
     broker.request_stop();
 }
 
-// Nodes restart in any order, so the last to stop need not be the first to start.
+// Shuts down all nodes cleanly. They restart in random order, so the last node to stop need not be the first to start.
 void Faults::stop_all() {
   for (Server* server : servers()) {
     server->keep_down_until(world_.now_us() + world_.random().between(2'000'000, 5'000'000));
@@ -254,7 +257,8 @@ void Faults::slow_link() {
   world_.after(world_.random().between(100'000, 5'000'000), [this, from, to] { world_.wire().heal(from, to); });
 }
 
-// Connections opened during the swap stay open afterward. Clients are not affected.
+// Temporarily swaps the addresses of two brokers, so that nodes connecting to either reach the other. Connections
+// opened during the swap stay open afterward. Clients are not affected.
 void Faults::swap_addresses() {
   const std::string& first = pick_broker().machine.host;
   const std::string& second = pick_broker().machine.host;
@@ -289,7 +293,8 @@ void Faults::fill_disk() {
   world_.after(world_.random().between(100'000, 2'000'000), [&disk] { disk.capacity_bytes = UINT64_MAX; });
 }
 
-// Crash the node soon afterward, because only a restart reveals what a failed flush left on disk.
+// Makes the next fsync fail. A crash follows soon afterward, because only a restart reveals what the failed flush left
+// on disk.
 void Faults::fail_sync() {
   pick_broker().machine.disk_faults.fail_next_syncs = 1;
   world_.after(world_.random().between(200'000, 2'000'000), [this] { crash_broker(); });

@@ -1,6 +1,6 @@
-// Faults: injects the faults in a world's plan, and heals them afterward.
+// Faults: injects the faults specified by a simulation run's Plan, and heals them afterward.
 //
-// Owned by the scenario, for as long as the world runs.
+// Owned by the scenario; must stay alive for the whole run.
 #pragma once
 
 #include <functional>
@@ -19,9 +19,9 @@ namespace moldau::sim {
 
 // The targets of fault injection.
 struct Targets {
-  std::vector<Server*> brokers;      // or the single node
-  std::vector<Server*> controllers;  // clusters only; the brokers, in combined mode
-  std::vector<std::string> clients;  // hosts
+  std::vector<Server*> brokers;      // one element in a single-node run
+  std::vector<Server*> controllers;  // empty for a single node; same as `brokers` in combined mode
+  std::vector<std::string> clients;  // client hosts
   std::function<void(const std::string& host)> kill_client;
 };
 

@@ -20,7 +20,7 @@ namespace {
 using State = Workload::State;
 using OffsetsByPartition = std::map<client::TopicPartition, int64_t>;
 constexpr int64_t producer_id_expiration_ms = 86'400'000;          // the default of producer.id.expiration.ms
-using Producers = std::map<int64_t, std::pair<int32_t, int32_t>>;  // as in State
+using Producers = std::map<int64_t, std::pair<int32_t, int32_t>>;  // producer id -> (epoch, last sequence)
 
 task<bool> find(Cluster& cluster, const Workload& workload, int64_t timestamp, OffsetsByPartition& into) {
   std::vector<client::OffsetQuery> queries;
@@ -105,7 +105,7 @@ task<bool> read_sizes(Cluster& cluster, Workload& workload, State& state) {
   co_return std::ssize(state.logs) == workload.partitions;
 }
 
-// Each partition's leader knows its producers.
+// Reads each partition's producer state from its leader, using DescribeProducers.
 task<bool> read_producers(Cluster& cluster, State& state) {
   const auto leaders = co_await find_leaders(cluster);
   for (const auto& [leader, partitions] : leaders) {
@@ -120,7 +120,7 @@ task<bool> read_producers(Cluster& cluster, State& state) {
     for (const auto& partition : response->message.topics.front().partitions) {
       if (partition.error_code != protocol::ErrorCode::none) co_return false;
       for (const auto& producer : partition.active_producers) {
-        // Skip producers that a restart may expire because a lagging clock gave them old timestamps.
+        // Skip producers whose timestamps are old because of clock skew: a restart may legitimately expire their state.
         if (producer.last_timestamp < cluster.environment().wall_clock_ms() - producer_id_expiration_ms) continue;
         state.producers[partition_name(partition.partition_index)][producer.producer_id] = {producer.producer_epoch,
                                                                                             producer.last_sequence};

@@ -1,5 +1,6 @@
-// Members of a classic consumer group: they join, read their partitions from the committed offsets, commit with their
-// generation, and rejoin when it ends. Sometimes they leave, or commit again for a generation that may have ended.
+// Members of a classic consumer group. They join, consume their partitions from the committed offsets, commit with
+// their generation id, and rejoin on each rebalance. Occasionally they leave the group, or commit with a generation
+// that may be stale.
 #include "client/groups/group_membership.h"
 #include "recorded_calls.h"
 #include "runtime/scope.h"
@@ -46,7 +47,7 @@ task<void> consume_generation(Cluster& cluster, Workload& workload, Reader& read
     if (random.chance(0.05)) (void)co_await fetch_committed(cluster, workload, reader.group);
     const auto is_active = co_await member.keep_alive();
     if (!is_active || !*is_active) {
-      // Commit the remaining progress. The coordinator must reject it if a newer generation has started.
+      // Commit the remaining progress. The coordinator must reject this commit if a newer generation has started.
       if (random.chance(0.5)) (void)co_await commit(cluster, workload, reader, member.self());
       co_return;
     }
@@ -86,9 +87,9 @@ task<void> join_and_consume(runtime::Environment& environment, Workload& workloa
       const auto joined = co_await member.join();
       if (!joined) {
         check_client_error(workload, "a joining member", joined.error());
-        // The next generation may have started even though the response was lost, and this commit must then be
-        // rejected. It uses the old generation, because with the new one the member would commit partitions that it
-        // does not own.
+        // The next generation may have started even though the join response was lost; in that case, the coordinator
+        // must reject this commit. The commit uses the old generation id, because with the new id the member could
+        // commit offsets for partitions that it does not own.
         if (before.generation >= 0 && random.chance(0.5)) (void)co_await commit(cluster, workload, reader, before);
         break;
       }

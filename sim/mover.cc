@@ -25,7 +25,7 @@ task<void> move_partitions(runtime::Environment& environment, Workload& workload
       if (moved)
         ++workload.moves;
       else
-        check_client_error(workload, "the mover", moved.error());
+        check_client_error(workload, "the log directory mover", moved.error());
       is_connected = moved || moved.error().code != protocol::ErrorCode::none;
     }
     co_await cluster.close();

@@ -18,7 +18,7 @@ namespace {
 
 constexpr int32_t timeout_ms = 5000;
 constexpr int8_t preferred_election = 0;
-// How long a broker retries a request forwarded to the controller, even after its client has given up.
+// How long a broker keeps retrying a request that it forwarded to the controller, even after the client has given up.
 constexpr int64_t forwarding_timeout_ms = 31'000;
 
 client::TopicPartition pick_partition(const Workload& workload, Random& random) {
@@ -75,7 +75,8 @@ task<std::optional<ErrorCode>> reassign(Cluster& cluster, Workload& workload, cl
   co_return error;
 }
 
-// Assigns every partition to all brokers, overriding any reassignment in progress. Returns false if it must be retried.
+// Assigns every partition to all brokers, overriding any reassignment in progress. Returns false if the caller must
+// retry.
 task<bool> assign_to_all_brokers(Cluster& cluster, Workload& workload) {
   std::vector<int32_t> all_brokers;
   for (const Server* broker : workload.brokers) all_brokers.push_back(broker->id);

@@ -8,8 +8,9 @@ namespace moldau::sim {
 
 using runtime::simulated::Random;
 
-// Transactions replace other load, so that worlds with them take no longer to run. Drawn after the basic parameters, so
-// that worlds without transactions are unaffected.
+// Transactional clients replace some of the other clients, so that runs with transactions take no longer than other
+// runs. Their parameters are generated after the basic ones, so that the random sequence of runs without transactions
+// is unaffected.
 static void add_transactions(Plan& plan, Random& random) {
   if (!random.chance(0.4)) return;
   plan.writers = static_cast<int>(random.below(4));
@@ -27,14 +28,16 @@ static void choose_group_protocol(Plan& plan, Random& random) {
   if (plan.members > 0 && plan.seed % 4 == 3) plan.group_protocol = streams;
 }
 
-// Likewise kept small and drawn late.
+// The share group is small, to limit run time. Its parameters are generated late, so that earlier random choices are
+// unaffected.
 static void add_share_group(Plan& plan, Random& random) {
   if (!random.chance(0.25)) return;
   plan.share_workers = static_cast<int>(1 + random.below(3));
   if (random.chance(0.5)) plan.share_keys = static_cast<int>(8 + random.below(20));
 }
 
-// Not combined with clock jumps, because records would be delivered according to the leader's incorrect clock.
+// Delayed records are never combined with clock jumps: a leader with an incorrect clock would deliver them at the wrong
+// time.
 static void add_delayed_records(Plan& plan, Random& random) {
   plan.has_delayed_records = random.chance(0.3) && plan.clock_jump_every_us == 0 && plan.clock_leap_every_us == 0;
 }
@@ -67,11 +70,10 @@ std::string Plan::to_string() const {
     text += fmt::format(
         "; cluster{}{} with session timeout {} ms, max lag {} ms, leaders balanced every {} s; every (ms) blocked link "
         "{} slow link {} wipe {} controller restart {} operation {} blackout {}",
-        cluster->is_combined_mode ? " in combined mode" : "",
-        cluster->relies_on_replicas ? " that relies on replicas" : "", cluster->session_timeout_ms, cluster->max_lag_ms,
-        cluster->balance_every_s, cluster->block_link_every_us / 1000, cluster->slow_link_every_us / 1000,
-        cluster->wipe_every_us / 1000, cluster->controller_restart_every_us / 1000, cluster->operate_every_us / 1000,
-        cluster->blackout_every_us / 1000);
+        cluster->is_combined_mode ? " in combined mode" : "", cluster->relies_on_replicas ? " without flushing" : "",
+        cluster->session_timeout_ms, cluster->max_lag_ms, cluster->balance_every_s, cluster->block_link_every_us / 1000,
+        cluster->slow_link_every_us / 1000, cluster->wipe_every_us / 1000, cluster->controller_restart_every_us / 1000,
+        cluster->operate_every_us / 1000, cluster->blackout_every_us / 1000);
   if (cluster)
     text +=
         fmt::format(" corruption {} slow disk {} outage {} full shutdown {} swap {}", cluster->corrupt_every_us / 1000,
@@ -90,7 +92,7 @@ Plan draw_plan(uint64_t seed) {
   plan.duration_us = random.between(5, 20) * 1'000'000;
   plan.roll_ms = random.chance(0.5) ? 0 : random.between(100, 5'000);
   plan.has_power_loss = random.chance(0.5);
-  // Each world omits some kinds of faults, because a fault that always happens can hide other bugs.
+  // Each run omits some kinds of faults, because a fault that always happens can hide other bugs.
   const auto every = [&](double likely, int64_t from_ms, int64_t to_ms) {
     return random.chance(likely) ? random.between(from_ms, to_ms) * 1000 : 0;
   };
@@ -112,7 +114,7 @@ Plan draw_plan(uint64_t seed) {
   plan.reads_committed = random.chance(0.3);
   if (random.chance(0.5)) plan.index_interval_bytes = random.between(0, 1000);
   if (random.chance(0.6)) plan.checkpoint_ms = random.between(20, 2000);
-  // On a slow disk, appends and flushes take longer, so more faults hit one in progress.
+  // On a slow disk, appends and flushes take longer, so faults are more likely to interrupt them.
   if (random.chance(0.5)) plan.disk_latency_us_max = random.between(1000, 40'000);
   const uint64_t retention = random.below(6);
   if (retention < 2) {

@@ -1,5 +1,5 @@
-// Plan: the parameters of one simulated world, such as the number of clients and the frequency of each fault. They are
-// drawn from the seed before the world starts.
+// Plan: the parameters of one simulation run, such as the number of clients and the frequency of each fault. They are
+// generated from the seed before the run starts.
 #pragma once
 
 #include <cstdint>
@@ -15,20 +15,21 @@ struct ClusterPlan {
   int64_t max_lag_ms = 2000;          // replica.lag.time.max.ms
   int replica_fetchers = 1;           // num.replica.fetchers
   int64_t balance_every_s = 300;      // leader.imbalance.check.interval.seconds
-  // Brokers acknowledge without flushing, so records that one of them drops in a power loss survive only on the others.
+  // If true, brokers acknowledge without flushing, so records that one broker loses in a power loss survive only on the
+  // other replicas.
   bool relies_on_replicas = false;
   // Mean time between faults of each kind; 0 disables the fault.
-  int64_t block_link_every_us = 0;          // one direction between two machines is blocked for a while
-  int64_t slow_link_every_us = 0;           // one direction between two machines is slow and loses connections
+  int64_t block_link_every_us = 0;          // a link is temporarily blocked in one or both directions
+  int64_t slow_link_every_us = 0;           // a link is temporarily slow and drops connections
   int64_t wipe_every_us = 0;                // a broker comes back with an empty disk
   int64_t controller_restart_every_us = 0;  // kill, power loss or clean shutdown
   int64_t operate_every_us = 0;             // an operator elects leaders or reassigns partitions
   int64_t blackout_every_us = 0;            // all nodes lose power, and one broker's disk is lost or corrupted
   int64_t corrupt_every_us = 0;             // a file is corrupted, always on the same broker
-  int64_t slow_disk_every_us = 0;           // operations on one node's disk take up to seconds, for a while
+  int64_t slow_disk_every_us = 0;           // one node's disk operations temporarily take up to seconds
   int64_t outage_every_us = 0;              // a broker stays down for longer than its session timeout
   int64_t stop_all_every_us = 0;            // all nodes shut down cleanly in quick succession
-  int64_t swap_every_us = 0;                // for a while, nodes that connect to one of two brokers reach the other
+  int64_t swap_every_us = 0;                // two brokers' addresses are temporarily swapped
 };
 
 struct Plan {
@@ -37,21 +38,22 @@ struct Plan {
   int shards = 1;                      // per broker
   int partitions = 1;
   int producers = 2;
-  int consumers = 1;              // consume all partitions without joining a group
+  int consumers = 1;              // standalone consumers, each reading all partitions
   int members = 0;                // members of one consumer group
   int static_members = 0;         // how many of `members` are static
-  int writers = 0;                // transactional producers
-  int transactional_ids = 1;      // shared by the writers
+  int writers = 0;                // number of transactional producers
+  int transactional_ids = 1;      // number of ids that the transactional producers share
   int processors = 0;             // transactional consume-transform-produce clients; one is active at a time
   int share_workers = 0;          // share group members
   int share_keys = 0;             // number of keys for key-ordered delivery; 0 means unordered
-  bool old_transactions = false;  // transaction.version 0 instead of 2
+  bool old_transactions = false;  // use transaction.version 0 instead of 2
   bool has_delayed_records = false;
-  // The members' group protocol. With `mixed`, each member picks one at startup, so the group migrates back and forth.
+  // The group protocol that members use. With `mixed`, each member picks classic or consumer at startup, so the group
+  // migrates back and forth between the two.
   enum class GroupProtocol : uint8_t { classic, consumer, mixed, streams };
   GroupProtocol group_protocol = GroupProtocol::classic;
   int64_t duration_us = 10'000'000;  // how long load and faults last; then all faults heal
-  int64_t roll_ms = 0;               // maximum age of an active segment; 0: a week
+  int64_t roll_ms = 0;               // log.roll.ms; 0 keeps the default of one week
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;
   int64_t index_interval_bytes = 4096;
@@ -60,9 +62,9 @@ struct Plan {
   double writeback_fraction = 0;  // fraction of the writes that reach the disk without a sync
   bool wraps_sequences = false;
   bool reads_committed = false;
-  // If true, a broker flushes each append before it acknowledges it (unless it relies on replicas), and most crashes
-  // are power losses. Otherwise crashes are process kills, which preserve the page cache, because Kafka's defaults
-  // guarantee no more.
+  // If true, most crashes are power losses, and brokers flush each append before acknowledging it (unless
+  // `relies_on_replication` is set). Otherwise, all crashes are process kills, which preserve the page cache, because
+  // Kafka's default flush settings do not protect against power loss.
   bool has_power_loss = false;
   // With power loss: flush using moldau.durable.acks instead of log.flush.interval.messages=1.
   bool durable_acks = false;
@@ -72,8 +74,8 @@ struct Plan {
   int64_t reset_every_us = 0;    // all of the node's connections are reset
   int64_t block_every_us = 0;    // a client is temporarily isolated
   int64_t pause_every_us = 0;
-  int64_t clock_jump_every_us = 0;  // by up to an hour
-  int64_t clock_leap_every_us = 0;  // by hours to years, more than the node accepts
+  int64_t clock_jump_every_us = 0;  // the wall clock jumps by up to an hour
+  int64_t clock_leap_every_us = 0;  // the wall clock jumps by hours to years, which the node distrusts
   int64_t move_every_us = 0;        // a partition moves to the other log directory
   int64_t full_disk_every_us = 0;
   int64_t failed_sync_every_us = 0;
@@ -84,9 +86,9 @@ struct Plan {
   [[nodiscard]] std::string to_string() const;
 };
 
-// A world with a single node.
+// Generates the plan for a single-node run.
 [[nodiscard]] Plan draw_plan(uint64_t seed);
-// A world with a cluster.
+// Generates the plan for a cluster run.
 [[nodiscard]] Plan draw_cluster_plan(uint64_t seed);
 
 }  // namespace moldau::sim

@@ -1,6 +1,6 @@
-// Consume-transform-produce clients: they read the topic, write a value to the derived topic for each value read, and
-// commit their offsets in the same transaction. All processors in a group share a transactional id, so only the newest
-// can commit.
+// Consume-transform-produce clients. They read the main topic, write one value to the derived topic for each value
+// read, and commit their offsets in the same transaction. All processors in a group share a transactional id, so the
+// most recently initialized processor fences the others.
 #include "recorded_transactions.h"
 
 namespace moldau::sim {
@@ -36,7 +36,8 @@ task<void> process_until_failure(Cluster& cluster, RecordedTransactions& transac
   bool is_committed = false;  // everything consumed so far has been committed
   while (!workload.stopping) {
     if (!is_committed && !co_await seek_to_committed(cluster, workload, reader, partitions)) co_return;
-    // A commit may take effect even though its producer is fenced before it receives the response.
+    // Count the fetched offsets as acknowledged commits: a commit may have taken effect even though its producer was
+    // fenced before receiving the response.
     if (!is_committed)
       for (const auto& [partition, offset] : reader.next) {
         int64_t& highest = workload.acknowledged_commits[{reader.group, partition_name(partition)}];

@@ -13,7 +13,7 @@ using runtime::simulated::Random;
 
 namespace {
 
-// Returns the current time, or sometimes an older one, because timestamps in a log need not increase.
+// Returns the current time or, occasionally, an earlier time, because timestamps in a log need not be monotonic.
 int64_t draw_timestamp_ms(Environment& environment, Random& random) {
   return environment.wall_clock_ms() - (random.chance(0.2) ? random.between(0, 3000) : 0);
 }
@@ -50,8 +50,8 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
         Operation& operation = workload.history.operations[operation_index];
         operation.completed_us = Shard::current().now_us();
         if (!delivery) {
-          // The Kafka protocol allows this error after a restart: the broker recovers only a producer's last batch and
-          // rejects the retry of an earlier one.
+          // OUT_OF_ORDER_SEQUENCE_NUMBER is legitimate after a broker restart: the broker recovers only a producer's
+          // last batch, so it rejects the retry of an earlier batch.
           const bool may_have_lost_state = boots != workload.boots();
           if (!may_have_lost_state || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
             check_client_error(workload, "a producer", delivery.error());

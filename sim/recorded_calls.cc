@@ -23,7 +23,8 @@ void record_log_start(Workload& workload, Cluster& cluster, int partition, int64
                                          .wall_clock_ms = cluster.environment().wall_clock_ms()});
 }
 
-// Continues at the log start offset after retention removed the reader's position.
+// Seeks to the log start offset after retention deleted the records at the reader's position. Always returns false, so
+// that the caller creates a new fetcher.
 task<bool> move_to_log_start(Cluster& cluster, Workload& workload, Reader& reader, int partition) {
   std::vector<client::OffsetQuery> queries{
       {.partition = topic_partition(partition), .timestamp = client::earliest_offset}};
@@ -36,7 +37,8 @@ task<bool> move_to_log_start(Cluster& cluster, Workload& workload, Reader& reade
   co_return false;
 }
 
-// Identifies the broker process that served a request. Returns null if any broker has restarted since it was sent.
+// Identifies the broker process that served a request. Returns nullopt if any broker has restarted since the request
+// was sent, because the process is then ambiguous.
 std::optional<int64_t> server_of(const Workload& workload, int32_t broker_id, int boots_before) {
   if (!workload.is_cluster()) return 0;  // a single node's watermarks never regress, even across restarts
   if (broker_id < 0 || workload.boots() != boots_before) return std::nullopt;

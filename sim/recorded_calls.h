@@ -12,15 +12,15 @@
 
 namespace moldau::sim {
 
-// The position of one consumer.
+// The state of one consumer: its positions and its group membership.
 struct Reader {
   std::string group;
   int process = 0;
   std::map<int, int64_t> next;         // partition -> next offset to read
-  std::set<Partition> repositioned{};  // since the last poll
+  std::set<Partition> repositioned{};  // partitions with a seek since the last poll
   size_t last_poll = 0;                // index into History::operations
-  std::string member = {};             // its identity in the group, if it is a member
-  int64_t assigned_us = INT64_MAX;     // when it received its assignment
+  std::string member = {};             // see Membership::identity; empty for a non-member
+  int64_t assigned_us = INT64_MAX;     // when the consumer received its assignment
 };
 
 // Returns a fetcher that starts at the reader's position.
@@ -39,7 +39,8 @@ void record_outcome(Workload& workload, const RecordedCommits& commits, Outcome 
 // Commits the reader's position, as `member` of its group or, by default, as a non-member.
 runtime::task<bool> commit(client::Cluster& cluster, Workload& workload, Reader reader,
                            client::CommittingMember member = {});
-// Returns the group's committed offset for every partition, -1 if it has none. Returns an empty map after an error.
+// Returns the group's committed offset for every partition, or -1 where nothing is committed. Returns an empty map on
+// error.
 runtime::task<std::map<int, int64_t>> fetch_committed(client::Cluster& cluster, Workload& workload, std::string group);
 // Moves the reader to its group's committed offsets in `partitions`. Returns false after an error.
 runtime::task<bool> seek_to_committed(client::Cluster& cluster, Workload& workload, Reader& reader,

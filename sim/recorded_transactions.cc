@@ -30,9 +30,10 @@ RecordedTransactions::RecordedTransactions(client::Cluster& cluster, Workload& w
 
 void RecordedTransactions::check_error(const client::Error& error) {
   trace(protocol::error_name(error.code));
-  // Another client has taken over the transactional id, or the transaction had timed out.
+  // Fencing is expected: another client has taken over the transactional id, or the transaction timed out.
   if (error.code == protocol::ErrorCode::invalid_producer_epoch) return;
-  // After a restart, the broker recovers only a producer's last batch and rejects the retry of an earlier one.
+  // OUT_OF_ORDER_SEQUENCE_NUMBER is legitimate after a broker restart: the broker recovers only a producer's last
+  // batch, so it rejects the retry of an earlier batch.
   const bool may_have_lost_state = boots_ != workload_.boots();
   if (may_have_lost_state && error.code == protocol::ErrorCode::out_of_order_sequence_number) return;
   sim::check_client_error(workload_, "a transaction", error);

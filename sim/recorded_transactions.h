@@ -35,7 +35,7 @@ class RecordedTransactions {
   Operation& operation() { return workload_.history.operations[operation_]; }
   void set_outcome(Outcome outcome);
   void check_error(const client::Error& error);
-  void trace(std::string_view what);  // with the producer's id and epoch
+  void trace(std::string_view what);  // traces the event with the producer id and epoch
 
   client::Cluster& cluster_;
   Workload& workload_;

@@ -84,7 +84,7 @@ class Scenario {
     if (result_.failures.empty() && read_all("10.0.3.1", before)) {
       record_final_reads(before);
       check_replicas("10.0.3.3");
-      // New processes must recover the same state from the disks.
+      // After a crash and restart, the servers must recover the same state from disk.
       crash_all_servers();
       if (read_all("10.0.3.2", after))
         if (const auto differs = difference(before, after, workload_.removes_records))
@@ -102,7 +102,8 @@ class Scenario {
   }
 
  private:
-  // The offset of a follower's full truncation is visible only in its log output.
+  // Records the offset at which a follower truncated its log fully. No API exposes this offset, so it is parsed from
+  // the follower's log message.
   void record_full_truncation(std::string_view line) {
     constexpr std::string_view before_offset = ", starts at offset ";
     const size_t at = line.find(before_offset);
@@ -208,7 +209,7 @@ class Scenario {
   }
 
   void stop_load() {
-    // Faults that had started before the schedule ended finish within this time.
+    // Heal twice, with a delay in between: faults that are still in progress finish during the delay.
     faults_->heal();
     world_.run_for(4 * second_us);
     faults_->heal();
@@ -283,7 +284,7 @@ class Scenario {
     if (!plan_.cluster) return;
     await(std::move(host), "the replicas are not identical and in sync", compare_replicas);
   }
-  // Runs a client that waits until `problem` is empty.
+  // Runs `wait` on a new client machine until it clears its `problem` argument. Records `failure` on timeout.
   void await(std::string host, std::string_view failure,
              task<void> (*wait)(Environment& environment, const Workload& workload, std::string& problem)) {
     std::string& problem = problems_.emplace_back("no check has completed");
@@ -329,9 +330,9 @@ class Scenario {
   Workload workload_;
   Targets targets_;
   std::unique_ptr<Faults> faults_;
-  std::vector<std::string> producers_;  // hosts
+  std::vector<std::string> producers_;  // producer hosts
   std::vector<std::string> groups_;
-  // Kept alive for clients that did not finish in time and still refer to them.
+  // Output arguments of client tasks. They are stored here because a client that timed out still refers to them.
   std::deque<bool> reads_done_;
   std::deque<std::string> problems_;
   SeedResult result_;
@@ -340,7 +341,7 @@ class Scenario {
 }  // namespace
 
 SeedResult run_seed(const SeedOptions& options) {
-  // Never destroyed, because killed processes may still refer to parts of it.
+  // The scenario is deliberately leaked, because killed processes may still refer to parts of it.
   auto* const scenario = new Scenario(options);
   SeedResult result = scenario->run();
   set_log_sink(nullptr);

@@ -1,4 +1,4 @@
-// Runs the simulated world of one seed (a node or a cluster, its clients and faults) and checks the result.
+// Runs the simulation for one seed (a node or a cluster, plus clients and faults) and checks the result.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ struct SeedResult {
   size_t read = 0;
   int boots = 0;
   size_t commits = 0;
-  size_t moves = 0;  // started moves between log directories
+  size_t moves = 0;  // log directory moves and reassignments started
 };
 
 [[nodiscard]] SeedResult run_seed(const SeedOptions& options);

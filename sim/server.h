@@ -1,6 +1,7 @@
 // Server: a machine on which Moldau runs, and its supervisor, which boots the process whenever it is down.
 //
-// Called from outside all shards. Owned by the scenario, for as long as the world runs.
+// Must be called from the simulator's driver code, not from a shard. Owned by the scenario; must stay alive for the
+// whole run.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,7 @@ namespace moldau::sim {
 
 inline constexpr int controller_id = 100;  // the dedicated controller's node id in a cluster
 inline constexpr int offsets_partitions = 4;
-inline constexpr const char* log_directories[] = {"/data", "/data2"};  // some worlds use only the first
+inline constexpr const char* log_directories[] = {"/data", "/data2"};  // some runs use only the first
 
 class Server {
  public:
@@ -40,7 +41,7 @@ class Server {
   // Once the process is down, it is not booted before this time.
   void keep_down_until(int64_t time_us) { down_until_us_ = time_us; }
   void before_next_boot(std::function<void()> action) { before_boot_ = std::move(action); }
-  // The newest metadata of the process; null if it is down or has none yet.
+  // The process's latest metadata image; null if the process is down or has no image yet.
   [[nodiscard]] metadata::MetadataImagePtr metadata() const;
   // The process's broker epoch, or -1 before it has registered.
   [[nodiscard]] int64_t broker_epoch() const;

@@ -1,5 +1,6 @@
-// A consumer that checks its fetch session against sessionless fetches, which read every partition. If an incremental
-// fetch omits a change that sessionless fetches see both before and after it, the broker has missed a wakeup.
+// A consumer that checks its fetch session (KIP-227) against sessionless fetches, which return every partition. Each
+// audited incremental fetch is sent between two sessionless fetches. If both of those see a change that the incremental
+// fetch omits, the broker has missed a wakeup.
 #include "client/session_reader_for_test.h"
 #include "workload.h"
 

@@ -116,7 +116,8 @@ class Session {
     int64_t requested_us = 0;
   };
 
-  // The leader served a request sent at this time, so no lock had been released by a disconnect before then.
+  // Extends the time for which the acquisition locks are known to have been held. The leader served a request sent at
+  // `sent_us`, which proves that no disconnect had released the locks before then.
   void confirm_locks(int64_t sent_us) {
     for (const AcquiredRecord& acquired : acquired_)
       if (acquired.delivery)

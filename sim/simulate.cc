@@ -1,12 +1,12 @@
-// Runs simulated worlds, each in its own process, and reports the seeds that failed.
+// Runs one simulation per seed, each in its own process, and reports the seeds that failed.
 //
 //   simulate [--cluster] [--seeds N | A..B] [--jobs 2] [--again 10] [--until-failure] [--limit-seconds 120] [--hashes]
 //   [--trace]
 //
-// Each world has a single node; with --cluster, three brokers and a controller. --seeds 200 runs 0 to 199. Every seed
-// divisible by --again runs twice and must produce the same trace.
-// --until-failure starts no more seeds after a failure. --hashes prints each seed's trace hash, to compare builds.
-// --trace requires a single seed and prints every event. The exit code is 1 if a seed failed.
+// Each run has a single node or, with --cluster, three brokers and a controller. --seeds 200 runs seeds 0 to 199. To
+// check determinism, every seed divisible by --again runs twice and must produce the same trace. --until-failure starts
+// no more seeds after a failure. --hashes prints each seed's trace hash, to compare builds. --trace requires a single
+// seed and prints every event. The exit code is 1 if a seed failed.
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/time.h>
@@ -80,7 +80,7 @@ Settings parse(int argc, char** argv) {
   return settings;
 }
 
-// Runs a seed and writes the result to `out`: a line "hash H ...", then "fault TEXT" for each fault.
+// Runs a seed and writes the result to `out`: a summary line "hash H ...", then a line "fault TEXT" for each failure.
 void run_in_child(SeedOptions options, int out) {
   const SeedResult result = run_seed(options);
   std::string text =

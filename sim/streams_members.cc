@@ -1,5 +1,5 @@
-// Members of a streams group (KIP-1071). The topology has one subtopology, which reads the topic and has a changelog.
-// Each active task therefore corresponds to one partition, and other members run standby tasks for it.
+// Members of a streams group (KIP-1071). The topology has one subtopology, which reads the main topic and has a
+// changelog. Each active task therefore corresponds to one partition, and has standby tasks on other members.
 #include <optional>
 #include <string>
 #include <utility>
@@ -97,7 +97,7 @@ class StreamsMembership {
     request.instance_id = options_.instance_id;
     return request;
   }
-  // Every heartbeat includes the member's tasks, so it can be resent if the response is lost.
+  // Every heartbeat includes the member's owned tasks, so a heartbeat can safely be resent if its response is lost.
   [[nodiscard]] Request next_heartbeat() const {
     Request request = heartbeat(epoch_);
     request.active_tasks = tasks_of(owned_.active);

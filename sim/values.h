@@ -25,7 +25,8 @@ inline Bytes bytes_of(Value value, size_t size) {
   return bytes;
 }
 
-// Returns the number, with corrupt_bit set if the bytes do not match it. Producers never use numbers with that bit.
+// Returns the number encoded in a record value, with corrupt_bit set if the remaining bytes do not match that number.
+// Producers never use numbers with that bit set.
 inline Value value_of(const std::optional<Bytes>& bytes) {
   if (!bytes || bytes->size() < 8) return corrupt_bit;
   const auto value = load_be<Value>(bytes->data());

@@ -1,14 +1,15 @@
-// Workload: the clients of a simulated world, and the history of their operations.
+// Workload: the clients of a simulation run, and the history of their operations.
 //
 // Each client is a process on its own host. Producers (producers.cc) are idempotent and send unique values. When the
 // outcome of a record is unknown, a producer restarts as a new process in the history. Consumers (consumers.cc) read
-// every partition and commit to a group without joining it. Members (members.cc) join a group, read their assignment
-// and commit with their generation, or with their epoch in consumer and streams groups (epoch_member.h). The mover
-// (mover.cc) moves partitions between log directories, the operator (operator.cc) between the brokers of a cluster. Any
-// client may be killed at any time, so each operation is added to the history before it starts.
+// every partition and commit offsets to a group without joining it. Members (members.cc) join a group, consume their
+// assigned partitions and commit with their generation id, or with their member epoch in consumer and streams groups
+// (epoch_member.h). The mover (mover.cc) moves partitions between log directories, and the operator (operator.cc)
+// reassigns them between brokers. Any client may be killed at any time, so each operation is added to the history
+// before the operation starts.
 //
-// Some worlds have transactions. Writers (writers.cc) commit and abort them, processors (processors.cc) read the
-// topic and write to another one. Several clients share a transactional id, so each of them fences the others.
+// Some runs use transactions. Writers (writers.cc) commit and abort transactions, and processors (processors.cc) read
+// the main topic and write to the derived topic. Several clients share a transactional id, so they fence each other.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,7 @@
 namespace moldau::sim {
 
 inline constexpr const char* topic_name = "t";
-inline constexpr const char* derived_topic_name = "derived";  // the processors' output; no retention
+inline constexpr const char* derived_topic_name = "derived";  // the processors' output topic
 
 inline constexpr const char* delayed_topic_name = "delayed";  // a schedule topic
 inline constexpr const char* target_topic_name = "due";
@@ -56,20 +57,20 @@ struct Workload {
 
   History history;
   bool topic_exists = false;
-  bool producers_stopping = false;  // after their current operation
+  bool producers_stopping = false;  // producers stop after their current operation
   bool draining = false;            // the producers have stopped; consumers commit their last positions
   bool stopping = false;            // the consumers stop as well
   Value next_value = 1;
   int next_process = 0;
   size_t moves = 0;                                                           // replica moves started
-  std::map<std::pair<std::string, Partition>, int64_t> acknowledged_commits;  // the highest, by group and partition
+  std::map<std::pair<std::string, Partition>, int64_t> acknowledged_commits;  // highest offset by group and partition
   std::map<Value, DelayedRecord> delayed;
-  std::set<std::pair<int64_t, int64_t>> delivered;  // due times, and offsets in the schedule topic
+  std::set<std::pair<int64_t, int64_t>> delivered;  // (due time, schedule topic offset) of each delivered record
   int64_t next_delayed_offset = 0;                  // the delayed-record consumer's position
   // Violations detected by clients, such as a rejected sequence number. Each one fails the seed.
   std::vector<std::string> violations;
 
-  // The final content of all partitions, offsets of all groups, and so on.
+  // The cluster's final state as clients see it: records, committed offsets, producer state and topics.
   struct State {
     struct Log {
       int64_t start_offset = 0;
@@ -102,13 +103,13 @@ runtime::task<void> write_transactions(runtime::Environment& environment, Worklo
 runtime::task<void> process(runtime::Environment& environment, Workload& workload, std::string group, uint64_t seed);
 runtime::task<void> consume(runtime::Environment& environment, Workload& workload, std::string group, uint64_t seed);
 runtime::task<void> audit_sessions(runtime::Environment& environment, Workload& workload, uint64_t seed);
-// `instance_id` is empty for a dynamic member.
+// Runs a member of a classic consumer group. `instance_id` is empty for a dynamic member.
 runtime::task<void> join_and_consume(runtime::Environment& environment, Workload& workload, std::string group,
                                      std::string instance_id, uint64_t seed);
-// Likewise, with the KIP-848 protocol.
+// Runs a member of a KIP-848 consumer group. `instance_id` is empty for a dynamic member.
 runtime::task<void> join_consumer_group(runtime::Environment& environment, Workload& workload, std::string group,
                                         std::string instance_id, uint64_t seed);
-// Likewise, in a streams group (KIP-1071).
+// Runs a member of a streams group (KIP-1071). `instance_id` is empty for a dynamic member.
 runtime::task<void> join_streams_group(runtime::Environment& environment, Workload& workload, std::string group,
                                        std::string instance_id, uint64_t seed);
 // Setup and workers for the share group, if there is one.
@@ -117,18 +118,19 @@ runtime::task<void> run_share_worker(runtime::Environment& environment, Workload
 // Waits until the share group has no lag. For `problem`, see compare_replicas().
 runtime::task<void> await_share_group(runtime::Environment& environment, const Workload& workload,
                                       std::string& problem);
-// The producer to the schedule topic, and the consumer of its target.
+// The producer that writes to the schedule topic, and the consumer that reads the target topic.
 runtime::task<void> write_delayed(runtime::Environment& environment, Workload& workload, uint64_t seed);
 runtime::task<void> read_delayed(runtime::Environment& environment, Workload& workload);
 // Describes an acknowledged delayed record that has not been delivered. Returns an empty string if there is none.
 [[nodiscard]] std::string find_undelivered(const Workload& workload);
-// Moves a random partition every `every_ms` on average.
+// Moves a random partition between log directories, every `interval_ms` on average.
 runtime::task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t every_ms,
                                     uint64_t seed);
-// Runs a preferred leader election or a partition reassignment every `every_ms` on average.
+// Runs a preferred leader election or a partition reassignment every `interval_ms` on average.
 runtime::task<void> operate(runtime::Environment& environment, Workload& workload, int64_t every_ms, uint64_t seed);
-// Describes the first difference. Ignores records below either log start offset: retention may have removed them in
-// between, or the crash may have brought them back. `removes_records`: retention is on.
+// Describes the first difference between the states before and after a crash, or returns nullopt if they match. Ignores
+// records below either log start offset: retention may have deleted them in the meantime, or the crash may have undone
+// their deletion.
 [[nodiscard]] std::optional<std::string> difference(const Workload::State& before, const Workload::State& after,
                                                     bool removes_records);
 // Reads all partitions, group offsets, producers and topics, and retries until everything succeeds. Then sets `done`.
@@ -137,8 +139,8 @@ runtime::task<void> read_state(runtime::Environment& environment, Workload& work
 // Waits until no transaction is open. For `problem`, see compare_replicas().
 runtime::task<void> await_transactions(runtime::Environment& environment, const Workload& workload,
                                        std::string& problem);
-// Waits until every broker has an identical, in-sync replica of every partition. Until then, `problem` describes the
-// mismatch; it must be non-empty initially.
+// Waits until every broker has an identical, in-sync replica of every partition, then clears `problem`. Until then,
+// `problem` describes the latest mismatch. The caller must pass a non-empty `problem`.
 runtime::task<void> compare_replicas(runtime::Environment& environment, const Workload& workload, std::string& problem);
 
 }  // namespace moldau::sim

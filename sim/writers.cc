@@ -65,7 +65,7 @@ task<void> await_transactions(runtime::Environment& environment, const Workload&
     std::string current_problem = co_await find_open_transaction(cluster);
     co_await cluster.close();
     if (!current_problem.empty()) co_await runtime::sleep_ms(200);
-    problem = std::move(current_problem);  // the waiting scenario resumes immediately if this is empty
+    problem = std::move(current_problem);  // assign last: the scenario resumes as soon as this is empty
   }
 }
 

@@ -31,18 +31,18 @@ enum class Anomaly : uint8_t {
   committed_lost,              // a coordinator returned an older offset than one that it had acknowledged
   committed_phantom,           // a coordinator returned an offset that was never committed
   committed_aborted,           // a coordinator returned an offset whose commit, or its transaction, had failed
-  committed_unread,            // a group's committed offset passed a value that none of its consumers had read
+  committed_unread,            // a group committed past a record that none of its consumers had read
   owned_twice,                 // two members had the same partition at the same time
   wrong_lookup,                // a timestamp lookup did not return the first record at or after that time
-  removed_too_early,           // the log start offset passed values that retention should have kept
-  invalid_last_stable_offset,  // the LSO lags the high watermark without transactions, or exceeds it
+  removed_too_early,           // records were deleted that retention should have kept
+  invalid_last_stable_offset,  // the LSO is above the high watermark, or below it without transactions
   torn_transaction,            // only part of an operation took effect
   processed_twice,             // a group derived two values from the same input
-  never_processed,             // a group's committed offset passed a value that it never processed
+  never_processed,             // a group committed past a record that it never processed
   delivered_again,             // a share group received a record that was already accepted or rejected
   locked_twice,                // two members of a share group had a lock on the same record
-  never_acknowledged,          // a share group passed a record that no member had accepted or rejected
-  key_order_violation,         // a record was delivered before an earlier one with its key was completed
+  never_acknowledged,          // a share group moved past a record that was never accepted or rejected
+  key_order_violation,         // a record was delivered before an earlier same-key record completed
 };
 
 [[nodiscard]] std::string_view name_of(Anomaly anomaly);

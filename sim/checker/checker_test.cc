@@ -55,7 +55,7 @@ TEST(Checker, finds_a_lost_acknowledged_value) {
   History history = valid_history();
   history.final_reads[0].read.erase(history.final_reads[0].read.begin() + 1);
   EXPECT_TRUE(has(history, Anomaly::lost_write));
-  history.final_reads[0] = final_read({{0, 101}, {1, 201}, {4, 202}});  // offset 3 was never read by a consumer
+  history.final_reads[0] = final_read({{0, 101}, {1, 201}, {4, 202}});  // the record at offset 3 is missing
   EXPECT_TRUE(has(history, Anomaly::lost_write));
 }
 
@@ -63,7 +63,7 @@ TEST(Checker, finds_a_lost_value_of_unknown_outcome_if_it_was_read) {
   History history = valid_history();
   history.final_reads[0].read.pop_back();
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::lost_write}));
-  history.operations.pop_back();  // without a reader, it may never have been written
+  history.operations.pop_back();  // if no consumer read the value, it may never have been written
   EXPECT_TRUE(check(history).empty());
 }
 
@@ -134,7 +134,7 @@ TEST(Checker, finds_skips_and_rewinds_within_and_between_polls) {
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::backwards_between_polls}));
 }
 
-TEST(Checker, finds_reordered_values_of_a_process_even_if_only_a_reader_saw_the_offset) {
+TEST(Checker, finds_reordered_sends_when_the_offset_is_known_only_from_a_read) {
   History history = valid_history();
   history.operations[2].sent[0].offset.reset();
   history.operations[2].outcome = Outcome::info;
@@ -145,7 +145,7 @@ TEST(Checker, finds_reordered_values_of_a_process_even_if_only_a_reader_saw_the_
 
 TEST(Checker, finds_real_time_order_violations) {
   History history = valid_history();
-  history.operations[1] = send(7, 51, 55, 201, 1);  // starts after 102 got offset 3
+  history.operations[1] = send(7, 51, 55, 201, 1);  // starts after value 102 got offset 3
   history.operations[5] = poll(3, 25, 35, {{0, 101}});
   history.operations[6].repositioned.insert(p);
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::real_time_order}));
@@ -232,7 +232,7 @@ TEST(Checker, finds_a_commit_after_a_member_learned_of_a_newer_generation) {
       check({.commits = {commit(30, 40, 1, 8, Outcome::info), commit(30, 40, 2, 8)}, .memberships = second}).empty());
 }
 
-TEST(Checker, ignores_a_generation_that_no_member_learned_of) {
+TEST(Checker, ignores_a_generation_whose_assignment_no_member_received) {
   const auto learned = [](int generation, int64_t at_us) {
     return Membership{.group = "g", .identity = "a", .generation = generation, .assigned_us = at_us, .partitions = {p}};
   };
@@ -242,7 +242,7 @@ TEST(Checker, ignores_a_generation_that_no_member_learned_of) {
             (std::vector{Anomaly::stale_commit}));
 }
 
-TEST(Checker, finds_a_partition_that_two_members_of_one_generation_own) {
+TEST(Checker, finds_a_partition_owned_by_two_members_in_one_generation) {
   History history{.memberships = {{.group = "g", .identity = "a", .generation = 1, .partitions = {"t-0", "t-1"}},
                                   {.group = "g", .identity = "b", .generation = 1, .partitions = {"t-2"}},
                                   {.group = "g", .identity = "a", .generation = 1, .partitions = {"t-0", "t-1"}},
@@ -263,7 +263,7 @@ TEST(Checker, finds_a_group_offset_that_skipped_an_unread_value) {
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_unread, Anomaly::committed_unread}));
   history.operations[5].group = "g";
   history.commits = {commit(10, 12, -1, 5)};
-  history.committed = {fetched_offset(50, 5)};  // read only later
+  history.committed = {fetched_offset(50, 5)};  // offsets 3 and 4 are not read until later
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_unread}));
 }
 
@@ -297,7 +297,7 @@ TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
     history.lookups = {wrong};
     EXPECT_EQ(kinds(history), (std::vector{Anomaly::wrong_lookup})) << wrong.timestamp_ms;
   }
-  // Retention removed the first three, and a power loss brought them back.
+  // Retention deleted the first three records, and a power loss undid the deletion.
   history.retention_ms = 500;
   history.lookups = {lookup(200, 3)};
   history.lookups[0].wall_clock_ms = 801;
@@ -317,7 +317,7 @@ TEST(Checker, finds_values_that_retention_should_have_kept) {
   History history = valid_history();
   history.final_reads[0] = final_read({{3, 102}, {4, 202}}, 3);
   history.operations[0].sent[0].timestamp_ms = 1000;
-  history.operations[1].sent[0].timestamp_ms = 900;  // older, but in the segment of the newer one
+  history.operations[1].sent[0].timestamp_ms = 900;  // older, but in the same segment as the newer record
   history.log_starts = {{.partition = p, .completed_us = 81, .offset = 3, .wall_clock_ms = 1501}};
   history.retention_ms = 500;
   EXPECT_TRUE(check(history).empty());
@@ -343,7 +343,7 @@ Membership member(std::string identity, int epoch, int64_t requested_us, int64_t
           .partitions = {p}};
 }
 
-TEST(Checker, finds_two_owners_of_a_partition_in_a_group_with_epochs) {
+TEST(Checker, finds_two_owners_of_a_partition_in_a_group_with_member_epochs) {
   History history{.memberships = {member("a", 5, 10, 12, 20), member("b", 6, 15, 22, 30)}, .groups_with_epochs = {"g"}};
   EXPECT_TRUE(check(history).empty());
   history.memberships[0].held_until_us = 25;
@@ -362,7 +362,7 @@ TEST(Checker, finds_commit_for_partition_reassigned_to_another_member) {
   late.assigned_us = 12;
   History history{.commits = {late}, .memberships = {member("b", 6, 15, 22, 0)}, .groups_with_epochs = {"g"}};
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::stale_commit}));
-  history.commits[0].assigned_us = 16;  // it may have been assigned the partition later
+  history.commits[0].assigned_us = 16;  // member a may have been assigned the partition after member b
   EXPECT_TRUE(check(history).empty());
   history.commits[0] = late;
   history.memberships[0].partitions = {"t-1"};
@@ -435,7 +435,7 @@ TEST(Checker, finds_records_that_a_group_processed_twice_or_never) {
   EXPECT_TRUE(check(never).empty()) << "records deleted before they were read need no processing";
 }
 
-TEST(Checker, finds_visible_aborted_and_lost_committed_transactional_offsets) {
+TEST(Checker, finds_transactional_offsets_visible_after_abort_or_lost_after_commit) {
   History history = processed();
   history.commits[0].outcome = Outcome::fail;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_aborted}));
@@ -482,7 +482,8 @@ History random_history(uint64_t seed, int writes) {
   return history;
 }
 
-// The records of the valid history, of which 101 and 102 have the same key: each is delivered and accepted in turn.
+// Extends valid_history() with a share group that receives and accepts each record in order. Values 101 and 102 have
+// the same key.
 History share_group_history() {
   History history = valid_history();
   history.has_share_group = true;

@@ -9,8 +9,9 @@ namespace moldau::sim {
 
 namespace {
 
-// Returns the anomaly in a fetched offset, if any. The offset is valid if some commit of it may have succeeded, and no
-// later commit had definitely replaced it `stale_us` before the request was sent.
+// Returns the anomaly in an OffsetFetch result, if any. The returned offset is valid if some commit of that offset may
+// have succeeded, and no later commit had definitely superseded that commit at least `max_staleness_us` before the
+// request was sent.
 std::optional<Anomaly> check_fetched_offset(const CommittedOffset& observation,
                                             const std::vector<const Commit*>& commits, int64_t stale_us,
                                             const Commit*& replacement) {
@@ -38,8 +39,9 @@ std::optional<Anomaly> check_fetched_offset(const CommittedOffset& observation,
 }
 
 // Finds commits that succeeded although a newer generation had started. A generation has started once one of its
-// commits succeeded or a member received its assignment. Commits of a generation that no member learned of prove
-// nothing: if a full disk kept the coordinator from storing the generation, a new coordinator reuses its number.
+// commits succeeded or a member received an assignment in it. Commits in a generation for which no member received an
+// assignment are ignored: if a full disk kept the coordinator from persisting that generation, a new coordinator reuses
+// the generation id.
 void check_generations(const std::vector<const Commit*>& commits, const std::vector<const Membership*>& memberships,
                        Findings& findings) {
   const auto was_learned = [&](const Commit& commit) {
@@ -65,7 +67,7 @@ void check_generations(const std::vector<const Commit*>& commits, const std::vec
   }
 }
 
-// Finds commits that succeeded although another member had been assigned the partition since.
+// Finds commits that succeeded although the partition had already been reassigned to another member.
 void check_owners(const std::vector<const Commit*>& commits, const std::vector<const Membership*>& memberships,
                   int64_t stale_us, Findings& findings) {
   for (const Commit* late : commits) {

@@ -1,4 +1,4 @@
-// Collects the anomalies that the checks of one run find.
+// Collects the anomalies found in one run, up to a limit per kind.
 #pragma once
 
 #include <fmt/format.h>

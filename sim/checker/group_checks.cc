@@ -33,8 +33,9 @@ void check_coverage(const History& history, Findings& findings) {
       const std::map<int64_t, int64_t>& read = read_us[{group, log.partition}];
       std::ranges::sort(observations, {}, &CommittedOffset::offset);
       auto record = std::ranges::lower_bound(log.read, removed_below[log.partition], {}, &Read::offset);
-      int64_t unread = -1;        // an unread offset below the committed offset, or else the one read last
-      int64_t last_read_us = -1;  // time of that read
+      // Among offsets below the committed offset, one that was never read, or else the last to be read.
+      int64_t unread = -1;
+      int64_t last_read_us = -1;  // when that offset was read; INT64_MAX if never
       for (const CommittedOffset* observation : observations) {
         for (; record != log.read.end() && record->offset < observation->offset; ++record) {
           const auto found = read.find(record->offset);
@@ -61,7 +62,7 @@ std::optional<Partition> find_shared(const Membership& member, const Membership&
   return shared.empty() ? std::nullopt : std::optional(shared.front());
 }
 
-// Whether `other` received its assignment while `member` still held its own.
+// Whether `other` received its assignment while `member` still owned its partitions.
 bool overlaps(const Membership& member, const Membership& other, int64_t stale_us) {
   return other.requested_us > member.assigned_us && other.assigned_us < member.held_until_us - stale_us;
 }

@@ -1,7 +1,7 @@
 // History: the operations of all clients and their results, which the checker examines.
 //
-// It is filled by a simulation's workload, and could equally come from a test against a real cluster. Each value is
-// unique across the history. All times come from one clock that the processes share.
+// The history is recorded by a simulation's workload, but could equally come from a test against a real cluster. Each
+// record value is unique across the history. All times come from one clock that the processes share.
 #pragma once
 
 #include <cstdint>
@@ -17,16 +17,16 @@ using Partition = std::string;  // "topic-0"
 using Value = uint64_t;
 
 enum class Outcome : uint8_t {
-  ok,    // it happened
-  fail,  // it certainly did not happen
+  ok,    // the operation took effect
+  fail,  // the operation definitely did not take effect
   info,  // unknown: a timeout, a broken connection, or an error that can follow a successful write
 };
 
 struct Sent {
   Partition partition;
   Value value = 0;
-  std::optional<int64_t> offset;     // from the acknowledgement
-  int64_t timestamp_ms = -1;         // of the record
+  std::optional<int64_t> offset;     // from the produce response, if one was received
+  int64_t timestamp_ms = -1;         // record timestamp
   std::optional<Value> source = {};  // the input value from which this one was derived
 };
 
@@ -63,12 +63,12 @@ struct Watermarks {
   int64_t server = 0;
 };
 
-// The log start offset in one response. Records below it were removed, but a power loss may bring them back.
+// The log start offset in one response. Records below that offset were deleted, but a power loss may undo the deletion.
 struct LogStart {
   Partition partition;
   int64_t completed_us = 0;
   int64_t offset = 0;
-  int64_t wall_clock_ms = 0;  // the client's wall clock at that time
+  int64_t wall_clock_ms = 0;  // the client's wall clock when the response arrived
 };
 
 // The result of a timestamp lookup: the first record at or after `timestamp_ms`, or -1 if there is none.
@@ -78,10 +78,11 @@ struct TimeLookup {
   int64_t completed_us = 0;
   int64_t timestamp_ms = 0;
   int64_t found_offset = -1;
-  int64_t wall_clock_ms = 0;  // the client's wall clock at that time
+  int64_t wall_clock_ms = 0;  // the client's wall clock when the response arrived
 };
 
-// A member received its assignment for a generation of its group, or its epoch in a consumer group (KIP-848).
+// An assignment that a member received. `generation` is the generation id in a classic group, and the member epoch in a
+// consumer group (KIP-848).
 struct Membership {
   std::string group;
   std::string identity;  // the instance id of a static member, else the member id
@@ -102,7 +103,7 @@ struct Commit {
   Outcome outcome = Outcome::ok;
   int generation = -1;              // -1 for a non-member commit
   int64_t offset = 0;               // the next offset to process
-  int64_t processed = 0;            // end of the offsets that this member has processed, or its initial position
+  int64_t processed = 0;            // offset after the last record processed, or the initial position
   std::string member = {};          // see Membership::identity
   int64_t assigned_us = INT64_MAX;  // when the member received the corresponding assignment
 };
@@ -113,7 +114,7 @@ struct CommittedOffset {
   Partition partition;
   int64_t invoked_us = 0;
   int64_t completed_us = 0;
-  int64_t offset = -1;  // -1: none
+  int64_t offset = -1;  // -1 if no offset is committed
 };
 
 inline constexpr int64_t share_lock_ms = 1000;
@@ -162,8 +163,9 @@ struct History {
   // The topic's retention settings; -1: unlimited.
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;
-  // Offsets at which a follower truncated fully because the leader had deleted the earlier records. The protocol does
-  // not replicate the producer state for those records, so as leader this replica cannot detect their duplicates.
+  // Offsets at which a follower restarted its log after a full truncation, because the leader had deleted the earlier
+  // records. The follower never receives the producer state for those records, so if it becomes leader, it cannot
+  // recognize their retries as duplicates.
   std::map<Partition, std::set<int64_t>> replicated_from;
   // A read of a whole partition, from the log start offset to the end, after all other operations. Records that are
   // missing here are lost, unless they are below the log start offset.

@@ -11,7 +11,7 @@
 namespace moldau::sim {
 
 struct ObservedLog {
-  // The values that were read at an offset or acknowledged with it.
+  // For each offset, the values that were read there or whose produce response returned that offset.
   std::map<int64_t, std::set<Value>> values_at;
   // The values that were read.
   std::set<Value> read;
@@ -19,7 +19,7 @@ struct ObservedLog {
 
 struct ObservedLogs {
   std::map<Partition, ObservedLog> logs;
-  // The partition and offset of each value; the lowest one for duplicates.
+  // The partition and offset of each value. For a duplicated value, this is the lowest offset.
   std::map<Value, std::pair<Partition, int64_t>> location;
   std::map<Value, const Operation*> writer;
 
@@ -27,7 +27,8 @@ struct ObservedLogs {
   [[nodiscard]] int values_between(const Partition& partition, int64_t low, int64_t high) const;
 };
 
-// Uses the reads of all operations, even failed ones, but only the acknowledged offsets of successful ones.
+// Builds the observed logs from the reads of all operations, including failed operations, and from the acknowledged
+// offsets of successful writes.
 [[nodiscard]] ObservedLogs observe(const History& history);
 
 void check_log(const History& history, const ObservedLogs& observed, Findings& findings);

@@ -6,7 +6,7 @@ namespace moldau::sim {
 
 namespace {
 
-// Sorts pointers into one vector by a time. Elements with equal times keep their order in the vector.
+// Sorts by the given time field. All pointers must point into the same vector, whose order breaks ties.
 template <class T>
 void sort_by(std::vector<const T*>& pointers, int64_t T::* time) {
   std::ranges::sort(pointers,
@@ -103,7 +103,7 @@ void check_order(const History& history, const ObservedLogs& observed, Findings&
     sort_by(by_end, &Written::completed_us);
     std::vector<const Written*> by_start = by_end;
     sort_by(by_start, &Written::invoked_us);
-    const Written* highest = nullptr;  // among the writes that completed before the current one started
+    const Written* highest = nullptr;  // highest-offset write that completed before the current write started
     size_t ended = 0;
     for (const Written* write : by_start) {
       for (; ended < by_end.size() && by_end[ended]->completed_us < write->invoked_us; ++ended)

@@ -13,7 +13,7 @@ namespace {
 struct RecordLifecycle {
   std::vector<const ShareDelivery*> deliveries;
   int64_t ack_sent_us = INT64_MAX;       // when a member first sent a terminal acknowledgment
-  int64_t ack_confirmed_us = INT64_MAX;  // when one was first confirmed
+  int64_t ack_confirmed_us = INT64_MAX;  // when a terminal acknowledgment was first confirmed
 };
 using RecordLifecycles = std::map<std::pair<Partition, int64_t>, RecordLifecycle>;
 
@@ -28,7 +28,7 @@ void check_record(const std::pair<Partition, int64_t>& location, const RecordLif
       findings.add(Anomaly::delivered_again,
                    "offset {} of {} was acknowledged at {} us, but was delivered to {} at {} us", offset, partition,
                    lifecycle.ack_confirmed_us, later->member, later->received_us);
-    if (stale_us > 0) continue;  // a leader change releases all acquisition locks
+    if (stale_us > 0) continue;  // skip in clusters: a leader change releases all acquisition locks
     for (const ShareDelivery* earlier : lifecycle.deliveries)
       if (earlier->received_us < later->requested_us && later->received_us < earlier->held_until_us)
         findings.add(Anomaly::locked_twice,
@@ -41,7 +41,8 @@ void check_record(const std::pair<Partition, int64_t>& location, const RecordLif
 
 void check_share_group(const History& history, Findings& findings) {
   if (!history.has_share_group) return;
-  // A power loss may bring back records that retention removed before they were delivered.
+  // With retention, a record in the final read may never have been delivered: retention may have deleted it, and a
+  // power loss may then have undone the deletion.
   const bool has_retention = history.retention_ms >= 0 || history.retention_bytes >= 0;
   RecordLifecycles lifecycles;
   for (const ShareDelivery& event : history.share_deliveries) {
@@ -59,7 +60,7 @@ void check_share_group(const History& history, Findings& findings) {
 
   for (const History::FinalRead& log : history.final_reads) {
     std::map<int, int64_t>
-        unblocked_us_by_key;  // by key: the earliest time that all its earlier records may have completed
+        unblocked_us_by_key;  // earliest time at which all preceding records with the key may have completed
     for (const Read& record : log.read) {
       const auto found = lifecycles.find({log.partition, record.offset});
       const bool is_done = found != lifecycles.end() && found->second.ack_sent_us < INT64_MAX;

@@ -46,7 +46,7 @@ constexpr HeaderField header_fields[] = {{"base offset", {0, 8}},
                                          {"producer epoch", {51, 53}},
                                          {"base sequence", {53, 57}},
                                          {"count", {57, 61}}};
-constexpr size_t unchecked_header_bytes = 16;  // neither the CRC nor a constant covers them
+constexpr size_t unchecked_header_bytes = 16;  // base offset, length and leader epoch, which the CRC does not cover
 constexpr size_t sector_bytes = 512;
 
 // Collects the corruptions for one file, omitting no-ops and duplicates.
@@ -102,7 +102,8 @@ void add_batch_corruptions(FileCorruptions& corruptions, std::string_view which,
   for (const auto& [name, field] : header_fields) {
     const auto detail = [&](const char* bit) { return fmt::format("{} bit of the {} batch's {}", bit, which, name); };
     corruptions.flip(detail("low"), batch.begin + field.end - 1, 0);
-    corruptions.flip(detail("high"), batch.begin + field.begin, 6);  // avoids the sign bit, which is easy to detect
+    // Not the sign bit: negative values are too easy to detect.
+    corruptions.flip(detail("high"), batch.begin + field.begin, 6);
     if (field.end <= unchecked_header_bytes) corruptions.flip(detail("ninth"), batch.begin + field.end - 2, 0);
   }
   corruptions.flip(fmt::format("a record of the {} batch", which), batch.end - 2, 0);
@@ -110,7 +111,7 @@ void add_batch_corruptions(FileCorruptions& corruptions, std::string_view which,
   corruptions.shorten(fmt::format("before the {} batch", which), batch.begin);
 }
 
-// The names, numbers and ids in a text file. Empty if the bytes are not text.
+// Returns the byte ranges of the tokens (names, numbers and ids) in a text file, or nothing if the file is not text.
 std::vector<Range> words_of(const Bytes& bytes) {
   std::vector<Range> words;
   for (size_t at = 0; at < bytes.size(); ++at) {
@@ -136,7 +137,8 @@ void add_text_corruptions(FileCorruptions& corruptions, const Bytes& bytes, cons
   }
 }
 
-// Index entries are 8 or 12 bytes long, so these are the low bytes of the fields in the first and last entries.
+// Index entries are 8 or 12 bytes long, so the chosen positions include the low bytes of the fields in the first and
+// last entries.
 void add_binary_corruptions(FileCorruptions& corruptions, size_t size) {
   for (const size_t at : {size_t{0}, size_t{3}, size_t{7}, size_t{11}})
     if (at < size) corruptions.flip(fmt::format("byte {}", at), at, 1);
@@ -145,7 +147,7 @@ void add_binary_corruptions(FileCorruptions& corruptions, size_t size) {
     if (back <= size) corruptions.flip(fmt::format("byte {} from the end", back), size - back, 1);
 }
 
-// Removes everything at and below `path`, except for the remaining files and their directories.
+// Removes everything at and under `path`, except for the files in `remaining` and their directories.
 void remove_others(Disk& disk, const std::string& path, const Files& remaining) {
   std::vector<runtime::DirectoryEntry> entries;
   disk.list(path, entries);
@@ -171,7 +173,7 @@ std::vector<Corruption> file_corruptions(const std::string& path, const Bytes& b
   if (const auto copy = older.find(path); copy != older.end() && !equal(copy->second, bytes))
     corruptions.add("older copy", "", [&old = copy->second](Bytes& changed) { changed = old; });
   if (!bytes.empty()) corruptions.add("empty", "", [](Bytes& changed) { changed.clear(); });
-  const size_t size = as_text(bytes).find_last_not_of('\0') + 1;  // an open index is preallocated
+  const size_t size = as_text(bytes).find_last_not_of('\0') + 1;  // ignore the zero padding of a preallocated index
   if (size == 0) return std::move(corruptions.all);
   corruptions.zero("all", {0, size});
   corruptions.zero("the last sector", {(size - 1) / sector_bytes * sector_bytes, size});
@@ -214,7 +216,7 @@ std::vector<Corruption> directory_corruptions(const std::string& path, const Fil
 void inject(const Corruption& corruption, runtime::simulated::Node& machine) {
   Disk& disk = machine.disk;
   const int64_t now_ms = machine.is_running() ? machine.environment()->wall_clock_ms() : 0;
-  int64_t newest_ms = now_ms;  // used for files that do not exist yet
+  int64_t newest_ms = now_ms;  // modification time for newly created files
   for (const InodePtr& file : disk.all_files()) newest_ms = std::max(newest_ms, file->modified_ms);
   Files remaining = copy_files(disk, corruption.path);
   corruption.change(remaining);

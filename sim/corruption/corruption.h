@@ -1,8 +1,8 @@
-// Corruption: the faults that can be injected into one node's files. The sweep tries all of them, and random worlds
-// draw from them.
+// Corruption: the faults that can be injected into one node's files. The corruption sweep tries every fault, and
+// randomized simulation runs pick faults at random.
 //
-// Called from outside all shards. It distinguishes only between record batches, text and other binary data, so a new
-// file type needs no change here.
+// These functions must be called from the simulator's driver code, not from a shard. They distinguish only between
+// record batches, text and other binary data, so a new file type needs no change here.
 #pragma once
 
 #include <functional>
@@ -18,7 +18,7 @@ namespace moldau::sim {
 // File contents by path.
 using Files = std::map<std::string, Bytes>;
 
-// A copy of the file at `path`, or of all files below it.
+// Returns a copy of the file at `path` or, for a directory, of all files under it.
 [[nodiscard]] Files copy_files(const runtime::simulated::Disk& disk, const std::string& path);
 
 struct Corruption {
@@ -34,8 +34,9 @@ struct Corruption {
 [[nodiscard]] std::vector<Corruption> directory_corruptions(const std::string& path, const Files& older,
                                                             const Files& foreign);
 
-// Changes both the page cache and the disk. If the node is running, files change in place and get a new modification
-// time, as if another process wrote them. Otherwise they keep their times, as with bit rot.
+// Applies the corruption to both the page cache and the disk. If the node is running, files change in place and get a
+// new modification time, as if another process wrote them. Otherwise, modification times are preserved, as with bit
+// rot.
 void inject(const Corruption& corruption, runtime::simulated::Node& machine);
 
 }  // namespace moldau::sim

@@ -7,7 +7,7 @@ namespace moldau::sim::fuzz {
 
 using protocol::Codec;
 
-// Sets `count` to the number of records.
+// Returns the uncompressed records for a batch of the given kind, and sets `count` to their number.
 static Bytes plain_records(std::string_view kind, int32_t& count) {
   const bool is_huge = kind.starts_with("huge-");
   const size_t size_bytes = is_huge ? 200 << 20 : 14 << 20;
@@ -22,7 +22,7 @@ static Bytes plain_records(std::string_view kind, int32_t& count) {
   if (kind.ends_with("value")) {
     add(0, Bytes(size_bytes), delay_header.headers());
   } else if (kind.ends_with("headers")) {
-    const Bytes empty_headers(is_huge ? size_bytes / 4 : size_bytes);  // two bytes each
+    const Bytes empty_headers(is_huge ? size_bytes / 4 : size_bytes);  // an empty header is two zero bytes
     add(0, {}, {empty_headers, static_cast<uint32_t>(empty_headers.size() / 2)});
   } else if (kind.ends_with("records")) {
     while (count < (is_huge ? 1'000'000 : 100'000)) add(count, {});
@@ -41,7 +41,7 @@ Bytes make_batch(std::string_view kind, bool is_transactional, const Values& var
                  runtime::simulated::Random& random) {
   protocol::RecordBatchHeader header{.base_offset = Offset(0), .base_timestamp_ms = now_ms, .max_timestamp_ms = now_ms};
   const Bytes records = plain_records(kind, header.count);
-  const Codec codec = kind.starts_with("offsets") ? Codec::none  // Kafka accepts them only uncompressed
+  const Codec codec = kind.starts_with("offsets") ? Codec::none  // Kafka accepts odd deltas only uncompressed
                       : records.size() > 20 << 20 ? Codec::zstd
                       : records.size() > 1000     ? static_cast<Codec>(random.between(1, 4))
                                                   : static_cast<Codec>(random.between(0, 4));

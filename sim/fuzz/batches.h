@@ -10,12 +10,14 @@
 
 namespace moldau::sim::fuzz {
 
-// Each kind names the extreme part. A node with little memory accepts the regular sizes and rejects the huge ones.
+// Each kind is named after the part of the batch that is extreme. A node with little memory should accept the regular
+// kinds and reject the "huge-" kinds.
 inline constexpr std::array extreme_batch_kinds{"value",           "huge-value",   "headers",        "huge-headers",
                                                 "records",         "huge-records", "offsets-repeat", "offsets-leap",
                                                 "times-alternate", "times-largest"};
 
-// `kind` is one of the above; any other value gives a few small records. A transactional batch uses $producerId.
+// `kind` is one of `extreme_batch_kinds`; any other value yields a few small records. A transactional batch uses the
+// $producerId and $producerEpoch variables.
 [[nodiscard]] Bytes make_batch(std::string_view kind, bool is_transactional, const Values& variables, int64_t now_ms,
                                runtime::simulated::Random& random);
 

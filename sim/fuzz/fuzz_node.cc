@@ -50,9 +50,9 @@ std::vector<Round> all_rounds() {
       if (!step.is_attacked) continue;
       attacked.insert(step.api);
       for (const Attack& attack : attacks_on(*step.api)) {
-        // The decoder rejects such requests before any handler sees them, so a few APIs are representative.
+        // The decoder rejects oversized arrays before any handler sees them, so testing a few APIs is enough.
         if (attack.kind == "beyond" && step.api->name != "Fetch" && step.api->name != "ShareFetch") continue;
-        if (attack.kind == "flood" && attack.path.size() > 2) continue;  // the outer array uses as much memory
+        if (attack.kind == "flood" && attack.path.size() > 2) continue;  // flooding the outer array covers this
         const bool depends_on_topic = attack.path.back()->type->kind == protocol::ValueKind::records;
         for (const std::string& topic : std::span(scenario.topics).first(depends_on_topic ? scenario.topics.size() : 1))
           rounds.push_back({fmt::format("{}/{}/{}.{}/{}", scenario.name, topic, &step - scenario.steps.data() + 1,
@@ -95,7 +95,7 @@ bool run_round(const Round& round, RequestBuilder prepared, MonitoredNode& node,
     int status = 0;
     return waitpid(child, &status, 0) == child && status == 0;
   }
-  const rlimit cpu_seconds{300, 300};  // a turn is measured only when it ends
+  const rlimit cpu_seconds{300, 300};  // catches infinite loops: iterations are measured only when they end
   setrlimit(RLIMIT_CPU, &cpu_seconds);
   RequestBuilder builder(prepared.variables,
                          runtime::MemoryPlan::of(node.memory_limit_bytes, node.shards).max_request_weight_bytes,
@@ -104,7 +104,7 @@ bool run_round(const Round& round, RequestBuilder prepared, MonitoredNode& node,
   if (const metadata::Topic* topic = node.node().broker().replicas.first_shard().image->find_topic(round.topic))
     builder.variables["topicId"] = topic->id.to_string();
   run_scenario(*round.scenario, &round, builder, node, options);
-  node.run_for(12'000);  // for timeouts, delivery and compaction
+  node.run_for(12'000);  // lets timeouts, scheduled delivery and compaction run
   node.restart();
   node.run_for(500);  // lets the coordinators load
   run_scenario(*round.scenario, nullptr, builder, node, options);

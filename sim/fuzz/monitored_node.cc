@@ -24,7 +24,7 @@ size_t heap_peak_bytes = 0;
 }  // namespace
 
 void* operator new(size_t size) {
-  constexpr size_t hard_limit_bytes = size_t{3} << 29;  // fail without waiting for the turn to end
+  constexpr size_t hard_limit_bytes = size_t{3} << 29;  // enforced immediately, not at the end of the iteration
   if (size > hard_limit_bytes - heap_bytes) fail_round("the node used more than 1.5 GiB of memory");
   void* const memory = std::malloc(size);
   heap_bytes += malloc_usable_size(memory);
@@ -45,8 +45,9 @@ namespace moldau::sim::fuzz {
 
 using runtime::task;
 
-// One connection must not make the node use more than a third of its limit. With many connections, each shard holds its
-// request budget, the largest holder and the newest request, which are one eighth each (broker::RequestMemory).
+// A single connection must not make the node use more than a third of its memory limit. A flood may use half: each
+// shard can then hold its request memory budget, plus the requests of the connection that holds the most memory, plus
+// the newest request, and each of these is capped at one eighth (broker::RequestMemory).
 static size_t max_growth_bytes(bool is_flooded) { return MonitoredNode::memory_limit_bytes / (is_flooded ? 2 : 3); }
 
 static int64_t cpu_us() {
@@ -55,13 +56,13 @@ static int64_t cpu_us() {
   return now.tv_sec * 1'000'000 + now.tv_nsec / 1000;
 }
 
-// A turn may take several times as long as sorting the maximum number of elements in a request. Quadratic work on them
-// takes hundreds of times as long.
+// Calibrates the CPU time limit for an event loop iteration, as a multiple of the time to sort the maximum number of
+// elements in a request. A quadratic algorithm on that many elements takes hundreds of times as long as the sort.
 static int64_t measure_max_turn_us() {
   const size_t weight =
       runtime::MemoryPlan::of(MonitoredNode::memory_limit_bytes, MonitoredNode::shards).max_request_weight_bytes;
 #ifdef __OPTIMIZE__
-  constexpr int64_t factor = 80;  // the node's cold sources are not optimized
+  constexpr int64_t factor = 80;  // higher, because the node's cold code is compiled without optimization
 #else
   constexpr int64_t factor = 15;
 #endif
@@ -152,7 +153,8 @@ bool MonitoredNode::run_until(const std::function<bool()>& done, int64_t limit_m
     const int64_t turn_us = cpu_us() - turn_start_us_;
     peak_turn_us_ = std::max(peak_turn_us_, turn_us);
     if (turn_us > max_turn_us_)
-      fail_round(fmt::format("a turn took {} ms of CPU time; the limit is {} ms", turn_us / 1000, max_turn_us_ / 1000));
+      fail_round(fmt::format("an event loop iteration took {} ms of CPU time; the limit is {} ms", turn_us / 1000,
+                             max_turn_us_ / 1000));
     const size_t overhead_bytes = baseline_bytes_ + client_bytes_ + flooded_frame_.size();
     if (heap_peak_bytes <= overhead_bytes + peak_bytes_) continue;
     peak_bytes_ = heap_peak_bytes - overhead_bytes;
@@ -174,7 +176,7 @@ void MonitoredNode::run_for(int64_t duration_ms) {
 int64_t MonitoredNode::wall_clock_ms() const { return client_.environment()->wall_clock_ms(); }
 
 std::string MonitoredNode::take_peaks() {
-  return fmt::format("{} MiB, longest turn {} % of the limit", std::exchange(peak_bytes_, 0) >> 20,
+  return fmt::format("{} MiB, longest event loop iteration {} % of the limit", std::exchange(peak_bytes_, 0) >> 20,
                      std::exchange(peak_turn_us_, 0) * 100 / max_turn_us_);
 }
 

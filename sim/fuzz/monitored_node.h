@@ -1,8 +1,8 @@
-// MonitoredNode: a complete node with a 512 MiB memory limit in a simulated world, and client connections to it.
+// MonitoredNode: a complete simulated node with a 512 MiB memory limit, plus client connections to that node.
 //
 // The process exits with code 1 as soon as the node stops unexpectedly, exceeds its memory budget, or blocks a shard
-// for too long. Memory use is the total allocated by operator new, minus the simulated disk. Each turn is measured in
-// CPU time relative to a calibration workload, so that the limit suits any machine, load and sanitizer.
+// for too long. Memory use is the total allocated by operator new, minus the simulated disk. Each event loop iteration
+// is measured in CPU time relative to a calibration workload, so that the limit suits any machine, load and sanitizer.
 #pragma once
 
 #include <deque>
@@ -27,13 +27,14 @@ class MonitoredNode {
   void run_for(int64_t duration_ms);
   [[nodiscard]] int64_t wall_clock_ms() const;
 
-  // Returns the response without its size prefix, or null if it times out or the connection closes.
+  // Sends a request and returns the response without its size prefix. Returns nullopt if the request times out or the
+  // connection closes.
   [[nodiscard]] std::optional<Bytes> exchange(const Bytes& frame, Listener listener);
   // Sends the frame on each of `count` new connections, which stay open and read nothing.
   void flood(Bytes frame, Listener listener, int count);
 
   [[nodiscard]] server::Node& node() { return *node_; }
-  // Formats and resets the peak memory use and turn duration.
+  // Formats and resets the peak memory use and the longest event loop iteration.
   [[nodiscard]] std::string take_peaks();
 
  private:
@@ -51,7 +52,7 @@ class MonitoredNode {
   bool should_stop_ = false;
   runtime::Scope client_tasks_;
   std::deque<std::function<runtime::task<void>()>> client_work_;  // keeps the lambda captures alive
-  ConnectionPtr connections_[3];                                  // by Listener
+  ConnectionPtr connections_[3];                                  // indexed by Listener
   std::deque<ConnectionPtr> flooding_;
   Bytes flooded_frame_;
   size_t client_bytes_ = 0;

@@ -40,7 +40,7 @@ void visit_number(ValueKind kind, void* value, Visit visit) {
   if (kind == ValueKind::float64) visit(*static_cast<double*>(value));
 }
 
-// The value in the notation of Values.
+// Formats a field value in the notation documented at `Values`.
 std::string text_of(ValueKind kind, void* value) {
   if (kind == ValueKind::string) return *static_cast<std::string*>(value);
   if (kind == ValueKind::bytes) return "hex:" + to_hex(*static_cast<Bytes*>(value));
@@ -92,7 +92,7 @@ struct RequestFiller {
   Values variables;
   Random random;
   std::vector<const FieldType*> path{};
-  size_t position = 0;                     // in the innermost array
+  size_t position = 0;                     // index in the innermost array
   std::map<std::string, Bytes> batches{};  // by kind
 
   [[nodiscard]] bool leads_to_attack() const {
@@ -143,7 +143,7 @@ struct RequestFiller {
     for (const FieldType& field : type.fields) {
       if (!field.versions.contains(version)) continue;
       const ValueType& inner = field.type->kind == ValueKind::optional ? *field.type->element : *field.type;
-      // The first number or string tells elements apart.
+      // The first numeric or string field acts as the key that makes array elements distinct.
       const bool is_key = inner.kind == ValueKind::string ? !std::exchange(has_string, true) && !has_number
                           : inner.kind == ValueKind::int8 || inner.kind == ValueKind::array
                               ? false
@@ -166,7 +166,7 @@ struct RequestFiller {
     }
     if (text != nullptr && *text != "null") set(kind, value, alternative(*text));
     if (index > 0) vary(kind, value, index);
-    // Strings in the structs that enclose the array.
+    // The "named" attack also lengthens the strings in the structs that enclose the attacked array.
     const bool is_enclosing = attack != nullptr && attack->kind == "named" && path.size() <= attack->path.size() &&
                               !is_attacked() && std::equal(path.begin(), path.end() - 1, attack->path.begin());
     if (is_enclosing && kind == ValueKind::string) static_cast<std::string*>(value)->resize(8000, 'n');
@@ -283,7 +283,7 @@ RequestBuilder::Request RequestBuilder::build(const Step& step, const Attack* at
   size_t count = 1;
   if (attack != nullptr && attack->is_on_array) {
     const size_t base_weight = weight(body(10));
-    const size_t element_weight = (weight(body(20)) - base_weight) / 10 + 8;  // later indexes have more digits
+    const size_t element_weight = (weight(body(20)) - base_weight) / 10 + 8;  // margin for longer index suffixes
     count = (max_weight_bytes_ - base_weight) / element_weight;
     if (attack->kind == "beyond") count = std::min<size_t>(count * 40, api.name == "Fetch" ? 200'000 : 100'000);
   }

@@ -1,5 +1,5 @@
-// Builds the request for a scenario step from the tables generated from schema/, with one field set to an extreme
-// value.
+// Builds the request for a scenario step, with one field set to an extreme value. Uses the reflection tables generated
+// from schema/.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,7 @@ namespace moldau::sim::fuzz {
 
 // A request field and the mutation applied to it.
 struct Attack {
-  std::vector<const protocol::FieldType*> path;  // from the request to the field
+  std::vector<const protocol::FieldType*> path;  // chain of fields from the request root to the target field
   // For strings and bytes: longest, odd. For numbers: largest, odd. For records: a kind from batches.h. For arrays:
   //   distinct, same   as many elements as the node accepts
   //   named            likewise, with long strings in the enclosing structs
@@ -43,8 +43,8 @@ class RequestBuilder {
   };
   // `attack` may be null.
   [[nodiscard]] Request build(const Step& step, const Attack* attack, int64_t now_ms);
-  // Captures ids and epochs from a response without its size prefix. Returns its error codes, or null if it cannot be
-  // decoded.
+  // Stores the ids and epochs from `response` (without its size prefix) in `variables`. Returns the response's error
+  // codes, or nullopt if the response cannot be decoded.
   [[nodiscard]] std::optional<std::string> capture(const Step& step, int16_t version, ByteView response);
 
   Values variables;

@@ -1,7 +1,7 @@
 // The fuzzer's scenarios: short sequences of valid requests that exercise each part of a node.
 //
-// Only the relevant values are specified. schema/ supplies the fields, so a new field is attacked without a change
-// here, and the fuzzer does not run until a new API has a scenario.
+// Scenarios specify only the relevant values. The field lists come from schema/, so a new field is fuzzed without any
+// change here. A new API does need a scenario: the fuzzer refuses to run until every API has one.
 #pragma once
 
 #include <map>
@@ -12,9 +12,9 @@
 
 namespace moldau::sim::fuzz {
 
-// Keyed by field name or `parent.field`. A value is `null`; a number, UUID or string; `hex:` followed by bytes; or
-// `$name`, the last value of that field in the scenario's requests and responses. `field#` sets an array's size, and
-// its elements cycle through the alternatives in `a|b`.
+// Field values, keyed by field name or `parent.field`. A value is `null`; a number, UUID or string; `hex:` followed by
+// bytes; or `$name`, the last value of that field in the scenario's requests and responses. `field#` sets an array's
+// size. With `a|b`, array elements cycle through the alternatives.
 using Values = std::map<std::string, std::string, std::less<>>;
 
 enum class Listener : uint8_t { broker, controller, sasl };  // on consecutive ports starting at 9092

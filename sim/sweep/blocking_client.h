@@ -1,7 +1,7 @@
-// BlockingClient: a client process whose calls run the world until they complete, so that a scenario can be a plain
-// function.
+// BlockingClient: a client process whose calls advance the simulation until they complete, so that a scenario can be a
+// plain function instead of a coroutine.
 //
-// Called from outside all shards. Never destroyed.
+// Must be called from the simulator's driver code, not from a shard. Instances are never destroyed.
 #pragma once
 
 #include <cstdint>

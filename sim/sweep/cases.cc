@@ -36,7 +36,7 @@ std::string kind_of(const std::string& path, const Files& files) {
     is_first = is_first && segment <= other;
     is_last = is_last && segment >= other;
   }
-  // The loss of the first segment looks like retention.
+  // The first segment is a separate kind, because losing it looks like deletion by retention.
   return (is_last ? "active " : is_first && extension == ".log" ? "first " : "closed ") + extension;
 }
 
@@ -49,7 +49,7 @@ std::string Case::name() const {
 
 std::vector<Case> list_cases(const Files& files, const Files& older, const Files& foreign) {
   std::set<std::string> directories;
-  std::map<std::pair<std::string, std::string>, std::string> newest;  // the path, by owner and kind
+  std::map<std::pair<std::string, std::string>, std::string> newest;  // path of the newest file, by owner and kind
   for (const auto& [path, bytes] : files) {
     if (path.ends_with(".deleted")) continue;  // about to be removed
     directories.insert(directory_of(path));

@@ -10,11 +10,11 @@
 namespace moldau::sim {
 
 struct Case {
-  std::string owner;  // a topic, or "volume"
+  std::string owner;  // the topic that the file belongs to, or "volume"
   std::string kind;   // the file kind, such as "closed .index" or "directory"
   Corruption corruption;
 
-  // Independent of the situation.
+  // The case name, without the situation (see sweep_cluster.h).
   [[nodiscard]] std::string name() const;
 };
 

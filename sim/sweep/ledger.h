@@ -1,8 +1,9 @@
-// Ledger: uses a cluster as applications do, records everything that was acknowledged, and checks the cluster against
-// that record.
+// Ledger: uses a cluster as applications do, keeps a model of everything that was acknowledged, and checks the cluster
+// against that model.
 //
-// It retries each request until it succeeds, so no outcome stays unknown. Transient errors are allowed; wrong data
-// throws InvariantViolation immediately. Each topic has one partition. Called from outside all shards.
+// Each request is retried until it succeeds, so no outcome stays unknown. Transient errors are allowed; wrong data
+// throws InvariantViolation immediately. Each topic has one partition. Must be called from the simulator's driver code,
+// not from a shard.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +45,7 @@ class Ledger {
   void leave_transaction_open();
   // Does nothing if no transaction is open.
   void abort_open_transaction();
-  // Applies to the plain topic.
+  // Sends DeleteRecords for `plain_topic`.
   void delete_records_before(int64_t offset);
   // Resends the last batch of each idempotent producer.
   void resend_last_batches();
@@ -112,7 +113,7 @@ class Ledger {
   int rounds_ = 0;
   int64_t values_ = 0;
   int64_t committed_offset_ = -1;
-  int64_t delivered_until_ = 0;  // to the share group
+  int64_t delivered_until_ = 0;  // end offset of the records delivered to the share group
   int64_t accepted_until_ = 0;
   int64_t share_members_ = 0;
 };

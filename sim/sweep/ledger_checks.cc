@@ -21,7 +21,7 @@ namespace {
 
 constexpr auto committed_only = client::Isolation::read_committed;
 
-// Uses the debugging consumer id, so that followers serve it too.
+// Uses the debugging consumer's replica id, so that followers also serve the request.
 protocol::FetchRequest fetch_request(const std::string& topic, Uuid topic_id, int64_t offset) {
   protocol::FetchRequest request;
   request.replica_id = request.replica_state.replica_id = replicas::debugging_consumer_id;
@@ -43,7 +43,7 @@ std::optional<std::string> text_of(const std::optional<Bytes>& bytes) {
 
 }  // namespace
 
-// Whether a later record has the same key, so that compaction may have removed this one.
+// Whether a later record has the same key, so that compaction may have removed the record at `offset`.
 bool Ledger::is_replaced(const std::string& topic, int64_t offset) const {
   const std::map<int64_t, Record>& records = logs_.at(topic).records;
   return topic == compacted_topic && std::any_of(records.upper_bound(offset), records.end(), [&](const auto& later) {
@@ -51,7 +51,7 @@ bool Ledger::is_replaced(const std::string& topic, int64_t offset) const {
          });
 }
 
-// A new coordinator may write the last marker again.
+// Advances `end_offset` past duplicate transaction markers: a new coordinator may write the last marker again.
 static int64_t skip_repeated_markers(ByteView records, int64_t end_offset) {
   protocol::BatchCursor cursor(records);
   for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
@@ -66,14 +66,14 @@ std::string Ledger::read(int broker, const std::string& topic, int64_t from, Bat
     return fmt::format("offset {} of {} on node {}", offset, topic, broker);
   };
   std::map<int64_t, Record> unread(log.records.lower_bound(from), log.records.end());
-  std::map<std::string, int64_t> outdated;  // keys whose last record read is not their latest
+  std::map<std::string, int64_t> outdated;  // keys for which only a superseded value has been read
   for (int64_t offset = from; offset < log.end_offset;) {
     const auto response =
         client_.send<protocol::FetchResponse>(broker, fetch_request(topic, topic_ids_.at(topic), offset));
     if (!response) return fmt::format("{}: {}", location(offset), problem_of(response));
     if (response->message.responses.empty()) return fmt::format("{}: empty response", location(offset));
     const auto& data = response->message.responses.front().partitions.at(0);
-    // A real consumer would reset its offset and skip records.
+    // Treat this as data loss: a real consumer would reset its offset and skip records.
     if (data.error_code == protocol::ErrorCode::offset_out_of_range && broker == nodes_.leader_of(topic))
       throw InvariantViolation{fmt::format("record lost: {} is out of range", location(offset))};
     if (data.error_code != protocol::ErrorCode::none)
@@ -130,7 +130,7 @@ std::string Ledger::look_up(const std::string& topic, int64_t timestamp_ms, int6
   if (data.offset >= min_offset && data.offset <= max_offset) return "";
   const std::string found =
       fmt::format("{} instead of {} for timestamp {} in {}", data.offset, max_offset, timestamp_ms, topic);
-  // A new leader's high watermark may still be lagging.
+  // No offset found is retriable, because a new leader's high watermark may still be lagging.
   if (data.offset < 0) return found;
   throw InvariantViolation{"ListOffsets returned a wrong offset: " + found};
 }
@@ -145,7 +145,7 @@ void Ledger::check_leaders() {
   });
   for (const auto& [topic, log] : logs_)
     nodes_.retry_until_ok("a lookup", [&] { return look_up(topic, client::earliest_offset, 0, log.start_offset); });
-  // Readers that start in the middle depend on the indexes.
+  // Also read from offsets in the middle of the log, which exercises the offset and time indexes.
   constexpr int64_t stride = 11;
   for (const std::string topic : {plain_topic, transactional_topic})
     for (const auto& [offset, record] : logs_.at(topic).records) {
@@ -170,7 +170,7 @@ std::string Ledger::compare_replicas(const std::string& topic) {
     Batches batches;
     if (std::string problem = read(id, topic, logs_.at(topic).start_offset, batches); !problem.empty()) return problem;
     if (!first) first = batches;
-    // Replicas compact independently.
+    // Skip the compacted topic: replicas compact independently, so their batches may differ.
     if (topic != compacted_topic && batches != *first)
       return fmt::format("{} has different batches on node {}", topic, id);
   }

@@ -59,7 +59,7 @@ void Ledger::create_topic(const std::string& name, int16_t replicas, Configs con
         client::create_topic, {.name = name, .partitions = 1, .replication_factor = replicas, .configs = configs});
     if (!created && created.error().code != ErrorCode::topic_already_exists) return created.error().message;
     const metadata::MetadataImagePtr image = nodes_.metadata();
-    if (!image || image->find_topic(name) == nullptr) return "it is not in any node's metadata";
+    if (!image || image->find_topic(name) == nullptr) return "the topic is not in any node's metadata";
     topic_ids_[name] = image->find_topic(name)->id;
     return "";
   });
@@ -88,7 +88,7 @@ Ledger::Record Ledger::new_record(std::string key) {
   return {std::move(key), fmt::format("{} {}", cluster_name_, ++values_), client_.wall_clock_ms()};
 }
 
-// Returns the batch's offset.
+// Produces the batch, retrying until it is acknowledged. Returns the batch's base offset.
 int64_t Ledger::send(const Producer& producer, const Batch& batch) {
   protocol::ProduceRequest request;
   request.transactional_id = producer.transactional_id;
@@ -125,7 +125,8 @@ void Ledger::write(Producer& producer, const std::string& topic, const std::vect
   Batch& batch = producer.last_batches[topic] = {.topic = topic, .bytes = builder.finish()};
   batch.base_offset = send(producer, batch);
   Log& log = logs_[topic];
-  // A new coordinator may rewrite a marker. Later reads verify that the gap contains nothing else.
+  // Allow an offset gap, because a new coordinator may write a duplicate transaction marker. Later reads verify that
+  // the gap contains nothing else.
   if (producer.transactional_id) log.end_offset = std::max(log.end_offset, batch.base_offset);
   if (batch.base_offset != log.end_offset)
     throw InvariantViolation{fmt::format("write acknowledged at a wrong offset: {} instead of {} in {}",
@@ -187,7 +188,7 @@ void Ledger::end_transaction(bool is_commit) {
   });
   transactional_.sequences.clear();
   is_transaction_open_ = false;
-  ++logs_[transactional_topic].end_offset;  // the marker
+  ++logs_[transactional_topic].end_offset;  // the transaction marker occupies one offset
 }
 
 // --- groups ---
@@ -238,7 +239,7 @@ void Ledger::drain_share_group() {
     if (delivered_until_ < end) return fmt::format("offset {} has not been delivered", delivered_until_);
     const auto offsets = client_.call(client::share_group_offsets, share_group_name);
     if (!offsets) return problem_of(offsets);
-    return offsets->size() == 1 && offsets->front().lag == 0 ? "" : "its persisted state still shows lag";
+    return offsets->size() == 1 && offsets->front().lag == 0 ? "" : "the persisted share group state still shows lag";
   });
   accepted_until_ = end;
 }
@@ -247,7 +248,8 @@ void Ledger::write_round() {
   const int round = ++rounds_;
   write(active_producer_, plain_topic, {new_record("a"), new_record("b"), new_record("c")});
   write(active_producer_, plain_topic, {new_record("d")});
-  // One key stays, one is replaced in each round, and one is deleted two rounds later.
+  // Each round writes a key that is never changed, overwrites a shared key, and writes a key that gets a tombstone two
+  // rounds later.
   std::vector<Record> changes{new_record(fmt::format("kept-{}", round)), new_record("replaced"),
                               new_record(fmt::format("deleted-{}", round)),
                               new_record(fmt::format("deleted-{}", round - 2))};

@@ -1,13 +1,15 @@
-// Applies every possible corruption to the files of one node out of three, each time in a copy of the same simulated
-// cluster, and checks that clients and the other nodes are unaffected. See docs/internals/simulation.md.
+// The corruption sweep. Applies each corruption in corruption/corruption.h to one node of a three-node cluster, each
+// time in a fresh copy of the same simulated cluster, and checks that clients and the other nodes are unaffected. See
+// docs/internals/simulation.md.
 //
 //   sweep [--only REGEX] [--every 12] [--list] [--verbose] [--trace]
 //
-// A case is one corruption in one of 12 situations. --every 1 runs all cases, --every 12 runs each file corruption in
-// one situation, and --every 120 runs a tenth of those. --only selects cases by name (an extended regular expression);
-// without --every, it runs all matches. --list only lists the cases, --verbose also prints those that pass, and --trace
-// prints their events and logs (including the setup phase, unless --only is given). The output ends with a table of
-// outcomes. The exit code is 1 if a case failed.
+// A case is one corruption in one of 12 situations, which combine the corrupted node's role with its process state.
+// --every 1 runs all cases, --every 12 runs each file corruption in one situation, and --every 120 runs a tenth of the
+// file corruptions. --only selects cases by name (an extended regular expression); without --every, all matching cases
+// run. --list only lists the cases, --verbose also prints passing cases, and --trace prints each case's events and logs
+// (including the setup phase, unless --only is given). The output ends with a table of outcomes. The exit code is 1 if
+// a case failed.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <regex.h>
@@ -110,7 +112,7 @@ void trace(runtime::simulated::World& world) {
   set_log_sink([&world](LogLevel, std::string_view line) {
     const runtime::simulated::Node* node = world.current_node();
     fmt::print("{:>12} log {}: {}\n", world.now_us(), node == nullptr ? "" : node->host, line);
-    std::fflush(stdout);  // an assertion may follow
+    std::fflush(stdout);  // a failed assertion would discard buffered output
   });
 }
 
@@ -185,7 +187,7 @@ bool is_sampled(const Case& candidate, size_t situation, size_t every) {
   return (crc32c(as_bytes(candidate.name())) + situation) % every == 0;
 }
 
-// Returns a line of the table for each case.
+// Runs the selected cases in one situation. Returns one outcome line per case, in the format that Table::add() reads.
 std::string run_situation(SweepCluster& cluster, size_t number, const std::map<int, Files>& foreign,
                           const Settings& settings) {
   regex_t only;
@@ -220,7 +222,7 @@ int sweep(const Settings& settings) {
   SweepCluster& cluster = *new SweepCluster("own", 1);
   if (settings.is_tracing && settings.only.empty()) trace(cluster.world());
   cluster.prepare(1);
-  other.prepare(3);  // it has the same addresses, and higher epochs
+  other.prepare(3);  // the foreign cluster has the same addresses but higher epochs
   const std::map<int, Files> foreign = other.stop_and_copy_volumes();
   Table table;
   for (size_t number = 0; number < situations; ++number) {

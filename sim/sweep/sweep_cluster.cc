@@ -36,7 +36,7 @@ void SweepCluster::prepare(int restarts) {
       write_rounds(2);
     }
   ledger_.delete_records_before(25);
-  ledger_.write_once();  // after the deletion: a replica that starts there has no earlier producer state
+  ledger_.write_once();  // after DeleteRecords, so that a rebuilt replica also gets this producer's state
   // Let the cleaner remove the existing tombstones. Later ones are retained.
   nodes_.run_for(8 * second_us);
   configure(compacted_topic, {"delete.retention.ms", std::nullopt});
@@ -48,7 +48,7 @@ void SweepCluster::prepare(int restarts) {
   }
   ledger_.check_leaders();
   ledger_.check_replicas();
-  // Let the checkpoints and cleaners catch up, so that only the last round is newer than their state.
+  // Let checkpointing and compaction catch up, so that only the last round of writes is not yet covered by them.
   nodes_.run_for(12 * second_us);
   write_rounds(1);
   ledger_.leave_transaction_open();
@@ -118,7 +118,8 @@ void SweepCluster::make_leader(int id) {
   });
 }
 
-// Triggers up to two elections. The node need not win, because it may no longer be able to vote.
+// Tries to make the node the active controller by triggering up to two elections. Losing both is not a failure, because
+// a corrupted node may no longer be able to vote.
 void SweepCluster::make_active_controller(int id) {
   for (int attempt = 0; attempt < 2 && !nodes_.is_out_of_service(id); ++attempt) {
     const int active = active_controller();
@@ -166,7 +167,7 @@ std::string SweepCluster::corrupt_and_verify(const Corruption* corruption) {
   if (situation_.state == State::running) {
     ledger_.spot_check();
     verify_victim();
-    // Many files are read only at startup.
+    // Restart the victim, because many files are read only at startup.
     if (!nodes_.is_out_of_service(victim_)) restart(victim_);
   }
   verify_victim();

@@ -1,8 +1,9 @@
-// SweepCluster: a cluster with some history, and the steps of one sweep case in it.
+// SweepCluster: a cluster with preexisting data, and the steps for running one corruption sweep case against that
+// cluster.
 //
-// prepare() populates the cluster, enter() brings it into the situation under test, and corrupt_and_verify() injects
-// the corruption and checks the guarantees. The caller forks between these steps, so that all cases share the earlier
-// ones. Each step may throw InvariantViolation. Never destroyed.
+// prepare() populates the cluster, enter_situation() brings the cluster into the situation under test, and
+// corrupt_and_verify() injects the corruption and checks the guarantees. The caller forks between these steps, so that
+// the earlier steps run only once for all cases. Each step may throw InvariantViolation. Instances are never destroyed.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +20,8 @@
 namespace moldau::sim {
 
 struct Situation {
-  // The leader leads all partitions and is not the active controller. It is also the last to stop.
+  // The role of the node to be corrupted. `leader` leads all partitions and is not the active controller.
+  // `last_to_stop` is that same node, after the other two nodes have gone down.
   enum class Role : uint8_t { leader, follower, active_controller, last_to_stop };
   enum class State : uint8_t { stopped, killed, running };
   Role role;
@@ -31,7 +33,7 @@ class SweepCluster {
   SweepCluster(std::string name, uint64_t seed)
       : nodes_(seed), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
 
-  // Restarts each node `restarts` times along the way, which bumps the epochs.
+  // Populates the cluster. Restarts each node `restarts` times while doing so, which bumps the epochs.
   void prepare(int restarts);
 
   [[nodiscard]] runtime::simulated::World& world() { return nodes_.world; }
@@ -39,7 +41,7 @@ class SweepCluster {
   [[nodiscard]] std::map<int, Files> stop_and_copy_volumes();
 
   void enter(Situation situation);
-  // The node to be corrupted, its current files, and an older copy of them.
+  // The node to be corrupted, its current files, and an older copy of those files.
   [[nodiscard]] int victim() const { return victim_; }
   [[nodiscard]] Files files() const { return copy_files(nodes_.machine(victim_).disk, volume_path); }
   [[nodiscard]] const Files& older_files() const { return older_.at(victim_); }

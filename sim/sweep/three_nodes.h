@@ -1,7 +1,7 @@
 // ThreeNodes: a simulated cluster of three combined broker/controller nodes, with invariant checks on the healthy ones.
 //
-// Called from outside all shards; its functions run the world until they are done. Never destroyed, because killed
-// processes still refer to it.
+// Must be called from the simulator's driver code, not from a shard; blocking methods advance the simulation until they
+// complete. Instances are never destroyed, because killed processes still refer to them.
 #pragma once
 
 #include <array>
@@ -26,7 +26,8 @@ inline constexpr const char* volume_path = "/data";
 inline constexpr int64_t second_us = 1'000'000;
 inline constexpr int64_t step_timeout_us = 45 * second_us;  // limit for any expected event
 
-// Thrown, outside all coroutines, when the cluster violates a guarantee. The world must not run afterward.
+// Thrown when the cluster violates a guarantee; never thrown inside a coroutine. The simulation must not continue
+// afterward.
 struct InvariantViolation {
   std::string what;
 };
@@ -38,16 +39,17 @@ class ThreeNodes {
   runtime::simulated::World world;
 
   [[nodiscard]] runtime::simulated::Node& machine(int id) const { return *member(id).machine; }
-  // Does nothing if the node is already running. Does not wait.
+  // Starts the node without waiting for it to become ready. Does nothing if it is already running.
   void start(int id);
   // Shuts the node down cleanly.
   void stop(int id);
   void kill(int id);
 
-  // From now on only this node may fail, and it is restarted up to twice. The others must keep their current records,
-  // all of which must be committed.
+  // Marks the node that will be corrupted. From now on, only this node may fail, and it is restarted up to twice. The
+  // other nodes must keep every record that they hold now, so call this only when all of those records are committed.
   void set_victim(int id);
-  // Throws if a healthy node has removed a segment with such records. Truncations are detected while the world runs.
+  // Throws if a healthy node has deleted a segment that it had when set_victim() was called, other than through
+  // compaction or a metadata snapshot. Truncation of those segments is detected continuously while the simulation runs.
   void check_segments() const;
 
   void run_until(const std::function<bool()>& done);
