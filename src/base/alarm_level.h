@@ -1,5 +1,6 @@
-// Memory alarm levels. Each level rejects one more kind of growth, so that the most common overload, a flood of new
-// groups or producers, is stopped before it affects running applications. See docs/internals/memory.md.
+// Memory alarm levels. Each higher level rejects more of the operations that increase memory use, so that the most
+// common overload, a flood of new groups or producers, is stopped before it affects running applications. See
+// docs/internals/memory.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Owned bytes (Bytes), views of bytes (ByteView), and conversions to text. A ByteView does not own its bytes; a struct
-// that stores one documents how long they live.
+// Owned bytes (Bytes), views of bytes (ByteView), and string conversions. A ByteView does not own its bytes, so a
+// struct that stores a ByteView must document the lifetime of those bytes.
 #pragma once
 
 #include <bit>
@@ -25,7 +25,7 @@ using Bytes = std::vector<std::byte>;
 [[nodiscard]] inline Bytes to_bytes(std::string_view text) { return to_bytes(as_bytes(text)); }
 [[nodiscard]] inline bool equal(ByteView a, ByteView b) { return as_text(a) == as_text(b); }
 
-// Big-endian integers. The caller guarantees that `sizeof(Integer)` bytes are accessible at the address.
+// Load and store big-endian integers. The caller guarantees that `sizeof(Integer)` bytes are accessible at the address.
 template <class Integer>
 [[nodiscard]] inline Integer load_be(const std::byte* from) {
   Integer value;

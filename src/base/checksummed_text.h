@@ -11,7 +11,7 @@ namespace moldau {
 // Appends the checksum line to `text`, which is empty or ends with a newline.
 [[nodiscard]] std::string with_checksum(std::string text);
 
-// The text before the checksum line; null if that line is missing or wrong.
+// Verifies and strips the checksum line. Returns null if that line is missing or the checksum does not match.
 [[nodiscard]] std::optional<std::string_view> without_checksum(std::string_view file);
 
 }  // namespace moldau

@@ -8,7 +8,7 @@
 
 namespace moldau {
 
-// Returns the checksum of some data followed by `bytes`, where `crc` is the checksum of that data; start with 0.
+// Extends the running checksum `crc` with `bytes` and returns the result. Pass 0 to start a new checksum.
 [[nodiscard]] uint32_t crc32c(ByteView bytes, uint32_t crc = 0);
 
 }  // namespace moldau

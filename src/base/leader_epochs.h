@@ -1,9 +1,9 @@
 // LeaderEpochs: the leader epoch cache of a partition. It maps each leader epoch to its start offset and is persisted
-// in `leader-epoch-checkpoint`. Followers use it to find where their log diverges from the leader's; truncating to the
-// high watermark instead could lose committed records (KIP-101).
+// in `leader-epoch-checkpoint`. Followers use the cache to find where their log diverges from the leader's; truncating
+// to the high watermark instead could lose committed records (KIP-101).
 //
-// Plain data without I/O; the Log rewrites the file on each change. Both epochs and start offsets are strictly
-// increasing. The rules follow KIP-101 and KIP-320. Kafka: LeaderEpochFileCache.
+// This class does no I/O; the Log rewrites the checkpoint file on each change. Both epochs and start offsets are
+// strictly increasing. The rules follow KIP-101 and KIP-320. Kafka's equivalent is LeaderEpochFileCache.
 #pragma once
 
 #include <optional>
@@ -33,8 +33,8 @@ class LeaderEpochs {
   [[nodiscard]] std::optional<EpochEntry> earliest() const;
   [[nodiscard]] std::optional<LeaderEpoch> epoch_of(Offset offset) const;
 
-  // Records that `epoch` starts at `start_offset` and removes conflicting entries. Both arguments must be non-negative.
-  // Returns true if the cache changed.
+  // Records that `epoch` starts at `start_offset`, and removes the entries that would violate the strictly increasing
+  // order. Both arguments must be non-negative. Returns true if the cache changed.
   bool assign(LeaderEpoch epoch, Offset start_offset);
   // Returns the end offset of `epoch`: the start offset of the next epoch, or `log_end_offset` for the latest one.
   // Returns null if neither `epoch` nor a later epoch is known. The result includes the matched epoch so that a
@@ -42,7 +42,7 @@ class LeaderEpochs {
   [[nodiscard]] std::optional<EpochEnd> end_offset_for(LeaderEpoch epoch, Offset log_end_offset) const;
   // Removes epochs that start at or after `end_offset`. Returns true if the cache changed.
   bool truncate_from_end(Offset end_offset);
-  // Removes epochs that end before `start_offset`, and advances the start of the epoch that contains it to that offset.
+  // Removes epochs that end before `start_offset`. The epoch that contains `start_offset` is updated to start there.
   // Returns true if the cache changed.
   bool truncate_from_start(Offset start_offset);
   void clear() { entries_.clear(); }

@@ -1,7 +1,7 @@
 // Application logging: one line per event, by default to standard error.
 //
-// `log_info("loaded {} partitions in {} ms", n, ms)`. Never log secrets or the contents of records. Rate-limit
-// everything that a client can trigger, so that it cannot fill the disk.
+// Example: `log_info("loaded {} partitions in {} ms", n, ms)`. Never log secrets or the contents of records. Rate-limit
+// every message that a client can trigger, so that clients cannot fill the disk.
 #pragma once
 
 #include <fmt/format.h>

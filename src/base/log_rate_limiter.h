@@ -1,7 +1,8 @@
-// LogRateLimiter: rate-limits client-triggered log lines, so that no client can flood the log or crowd out another.
+// LogRateLimiter: rate-limits client-triggered log lines, so that no client can flood the log or cause lines about
+// other clients to be suppressed.
 //
-// Each distinct line is logged once per source per minute, and each source has its own quota of lines. Suppressed lines
-// are counted and reported along with the first line of a later interval.
+// Each distinct line is logged once per minute per source (such as a client address), and each source has its own quota
+// of lines. Suppressed lines are counted, and the counts are reported along with the first line of a later interval.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +17,18 @@ class LogRateLimiter {
  public:
   static constexpr int64_t interval_ms = 60'000;
   static constexpr size_t max_lines_per_source = 50;
-  static constexpr size_t max_lines = 1000;  // across all sources
+  static constexpr size_t max_lines = 1000;  // per interval, across all sources
 
-  // `now_ms` is monotonic.
+  // `now_ms` must read a monotonic clock.
   explicit LogRateLimiter(std::function<int64_t()> now_ms) : now_ms_(std::move(now_ms)) {}
 
   struct Suppressed {
-    std::string source;  // empty: sources that had no line logged
-    std::string line;    // empty: lines over the limit
+    std::string source;  // empty for the total of all sources that had no line logged
+    std::string line;    // empty for the total of all lines that exceeded a line limit
     uint64_t count = 0;
   };
-  // Returns the lines suppressed in an interval, once, after it has ended. Call before should_log().
+  // If the current interval has ended, returns its suppressed lines and starts a new interval. Otherwise returns
+  // nothing. Call this before should_log().
   [[nodiscard]] std::vector<Suppressed> take_suppressed();
   [[nodiscard]] bool should_log(const std::string& source, const std::string& line);
 

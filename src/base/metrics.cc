@@ -14,7 +14,7 @@ struct MetricRegistry::Series {
   Counter counter;
   Gauge gauge;
   std::unique_ptr<LatencyHistogram> histogram;
-  Series* previous = nullptr;  // owner only
+  Series* previous = nullptr;  // accessed only by the owning shard
   std::atomic<Series*> next{nullptr};
 };
 
@@ -59,7 +59,7 @@ const std::shared_ptr<MetricRegistry::Series>& MetricRegistry::get_or_create(std
   slot->labels = std::move(labels);
   if (kind == MetricKind::histogram) slot->histogram = std::make_unique<LatencyHistogram>();
   slot->previous = last_;
-  // Publish the series only now that it is complete: scrapes find it through the list.
+  // Link the series into the list only after it is fully initialized, because concurrent scrapes traverse the list.
   (last_ != nullptr ? last_->next : first_).store(slot.get());
   last_ = slot.get();
   return slot;
@@ -96,8 +96,9 @@ void MetricRegistry::unlink(Series& series) {
   (next != nullptr ? next->previous : last_) = series.previous;
 }
 
-// All accesses to `scrapes_` and to the list are sequentially consistent. If `scrapes_` is 0 here, every later scrape
-// starts after unlink() and cannot reach a retired series. Otherwise they stay until the next call.
+// All accesses to `active_scrapes_` and to the list are sequentially consistent. If no scrape is active here, every
+// later scrape starts after unlink() and cannot reach a retired series, so those series can be freed. Otherwise they
+// are kept until the next call.
 void MetricRegistry::free_retired() {
   if (scrapes_.load() == 0) retired_.clear();
 }

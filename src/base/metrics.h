@@ -21,7 +21,7 @@
 
 namespace moldau {
 
-// Never decreases.
+// A metric whose value never decreases.
 class Counter {
  public:
   void add(uint64_t n = 1) { value_.store(value_.load(std::memory_order_relaxed) + n, std::memory_order_relaxed); }
@@ -41,8 +41,8 @@ class Gauge {
   std::atomic<int64_t> value_{0};
 };
 
-// Durations in microseconds, in log-linear buckets: four per power of two, so a bucket is at most a quarter as wide as
-// its values. The last bucket also holds everything above its lower bound (about 117 s).
+// A histogram of durations in microseconds, with log-linear buckets: four per power of two, so a bucket's width is at
+// most 25% of its lower bound. The last bucket, which starts at about 117 s, has no upper bound.
 class LatencyHistogram {
  public:
   static constexpr int sub_buckets = 4;
@@ -54,7 +54,8 @@ class LatencyHistogram {
     add(sum_us_, us);
   }
 
-  // The index of the bucket that holds `us`, and the largest value that a bucket holds (the last one has no limit).
+  // bucket_of() returns the index of the bucket for a duration. upper_bound_us() returns a bucket's inclusive upper
+  // bound, although the last bucket also counts all longer durations.
   [[nodiscard]] static constexpr int bucket_of(uint64_t us) {
     if (us < sub_buckets) return static_cast<int>(us);
     const int exponent = std::bit_width(us) - 1;  // at least 2
@@ -109,21 +110,21 @@ class MetricRegistry {
   MetricRegistry& operator=(const MetricRegistry&) = delete;
 
   // Returns the metric with this name and these labels, and creates it if necessary. The reference stays valid until
-  // `retire`. All series of a name must have the same kind (asserted). Owner only.
+  // `retire`. All series with the same name must have the same kind (asserted). Call only on the owning shard.
   Counter& counter(std::string_view name, std::string_view help, MetricLabels labels = {});
   Gauge& gauge(std::string_view name, std::string_view help, MetricLabels labels = {});
   LatencyHistogram& histogram(std::string_view name, std::string_view help, MetricLabels labels = {});
 
-  // Like `counter`, for callers that may still increment it after `retire`. Owner only, but any thread may drop the
-  // pointer.
+  // Like `counter`, for callers that may still increment the counter after `retire`. Call only on the owning shard; any
+  // thread may release the returned pointer.
   [[nodiscard]] std::shared_ptr<Counter> shared_counter(std::string_view name, std::string_view help,
                                                         MetricLabels labels);
 
   // Removes a series from the scrape results. References returned by `counter`, `gauge` or `histogram` become invalid.
-  // A series registered again under the same name and labels starts at 0. Owner only.
+  // A series registered again under the same name and labels starts at 0. Call only on the owning shard.
   void retire(std::string_view name, const MetricLabels& labels);
 
-  // All series that are not retired, grouped by name in the order of registration. Any thread.
+  // Returns all series that are not retired, grouped by name in registration order. May be called on any thread.
   [[nodiscard]] std::vector<MetricFamily> collect() const;
 
  private:
@@ -133,9 +134,10 @@ class MetricRegistry {
   void unlink(Series& series);
   void free_retired();
 
-  std::unordered_map<std::string, std::shared_ptr<Series>> by_key_;  // owner only
-  Series* last_ = nullptr;                                           // owner only
-  std::vector<std::shared_ptr<Series>> retired_;  // owner only; unlinked, but a scrape may still read them
+  std::unordered_map<std::string, std::shared_ptr<Series>> by_key_;  // accessed only by the owning shard
+  Series* last_ = nullptr;                                           // accessed only by the owning shard
+  // Series that are unlinked from the list but that a scrape may still be reading. Accessed only by the owning shard.
+  std::vector<std::shared_ptr<Series>> retired_;
   std::atomic<Series*> first_{nullptr};
   mutable std::atomic<int> scrapes_{0};  // scrapes in progress
 };

@@ -54,11 +54,11 @@ TEST(Metrics, a_retired_series_disappears_and_restarts_at_0_when_registered_agai
   EXPECT_EQ(topics(), "su");
   EXPECT_EQ(registry.gauge("size", "Bytes.", {{"topic", "t"}}).value(), 0);
   EXPECT_EQ(topics(), "sut");
-  registry.retire("size", {{"topic", "t"}});  // the last
-  registry.retire("size", {{"topic", "s"}});  // the first
+  registry.retire("size", {{"topic", "t"}});  // the last series in the list
+  registry.retire("size", {{"topic", "s"}});  // the first series in the list
   registry.retire("size", {{"topic", "s"}});  // already retired
   EXPECT_EQ(topics(), "u");
-  registry.retire("size", {{"topic", "u"}});  // the only one
+  registry.retire("size", {{"topic", "u"}});  // the only remaining series
   EXPECT_TRUE(registry.collect().empty());
   registry.gauge("size", "Bytes.", {{"topic", "v"}});
   EXPECT_EQ(topics(), "v");
@@ -70,7 +70,7 @@ TEST(Metrics, a_retired_series_is_freed_when_its_last_user_drops_it) {
   const std::weak_ptr<Counter> weak = counter;
   counter->add(2);
   registry.retire("c", {{"topic", "t"}});
-  counter->add(1);  // an append in progress
+  counter->add(1);  // as an in-flight append would do
   EXPECT_EQ(counter->value(), 3U);
   EXPECT_TRUE(registry.collect().empty());
   counter.reset();

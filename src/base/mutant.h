@@ -2,8 +2,8 @@
 //
 // In `if (MOLDAU_MUTANT("crc-unchecked")) return;`, the condition is true in a test binary if the MOLDAU_MUTANT
 // environment variable is set to that name. The `moldau` binary does not link the code that sets active_mutant
-// (tests/programs/select_mutant.cc), and packages are compiled without mutants. Place a mutant next to the line that it
-// breaks, and add it to tests/data/mutants.
+// (tests/programs/select_mutant.cc), and release packages are compiled without mutants. Place a mutant next to the line
+// that it breaks, and list its name in tests/data/mutants.
 #pragma once
 
 #include <string_view>

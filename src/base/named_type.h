@@ -46,7 +46,8 @@ struct std::hash<moldau::NamedNumber<Number, Tag>> {
   std::size_t operator()(moldau::NamedNumber<Number, Tag> n) const { return std::hash<Number>{}(n.value()); }
 };
 
-// Prints the number. fmt's own formatter for integers would add a heavy header to every source.
+// Formats the underlying integer. Reusing fmt's integer formatter would pull an expensive header into every source
+// file.
 template <class Number, class Tag>
 struct fmt::formatter<moldau::NamedNumber<Number, Tag>> {
   constexpr auto parse(fmt::format_parse_context& context) { return context.begin(); }

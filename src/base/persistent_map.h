@@ -135,7 +135,7 @@ class PersistentMap {
     return it;
   }
 
-  // Whether both maps share one tree. If not, they may still be equal.
+  // Whether both maps share the same tree, which implies equality. Maps that do not share a tree may still be equal.
   [[nodiscard]] bool shares_root_with(const PersistentMap& other) const { return root_ == other.root_; }
   [[nodiscard]] int height() const { return height_of(root_); }
 

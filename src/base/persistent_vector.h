@@ -2,7 +2,7 @@
 //
 // Elements are stored in chunks. Copying the vector copies one pointer per chunk, and a write copies only the affected
 // chunk. Any thread may read a vector that is not being modified. While a copy is being modified, the original must
-// stay alive.
+// stay alive, because a chunk's reference count determines whether the chunk is modified in place.
 #pragma once
 
 #include <algorithm>
@@ -76,7 +76,7 @@ class PersistentVector {
     return *chunk;
   }
 
-  std::vector<std::shared_ptr<Chunk>> chunks_;  // all but the last are full
+  std::vector<std::shared_ptr<Chunk>> chunks_;  // every chunk except the last is full
 };
 
 }  // namespace moldau

@@ -1,4 +1,4 @@
-// Fewer rounds for randomized tests in sanitizer builds, which run about ten times slower.
+// Reduces the iteration count of randomized tests in sanitizer builds, which run about ten times slower.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ inline constexpr bool has_sanitizer = true;
 inline constexpr bool has_sanitizer = false;
 #endif
 
-// `count`, or a tenth of it in a sanitizer build.
+// Returns `count`, or a tenth of `count` in a sanitizer build.
 constexpr uint64_t rounds_for_test(uint64_t count) { return has_sanitizer ? (count + 9) / 10 : count; }
 
 }  // namespace moldau
