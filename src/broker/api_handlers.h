@@ -1,5 +1,5 @@
-// The APIs that this node serves as a broker and as a controller. Each has a handler in handlers/, either in its own
-// file or grouped with related APIs, plus one declaration here and one table entry in api_handlers.cc.
+// The APIs that this node serves as a broker and as a controller. Each API has a handler in handlers/, either in its
+// own file or grouped with related APIs, plus one declaration here and one table entry in api_handlers.cc.
 #pragma once
 
 #include "broker/request.h"
@@ -13,22 +13,24 @@ namespace moldau::broker {
 using protocol::ApiKey;
 using security::Gate;
 
-// Creates the gate for a request and passes both to the API's handler.
+// Creates the request's authorization gate (security/gate.h), and passes the request and the gate to the API's handler.
 using Handler = runtime::task<Reply> (*)(RequestContext&);
 
 struct ApiHandler {
-  Handler handle = nullptr;         // null: not served
-  protocol::VersionRange versions;  // supported versions; ApiVersions may advertise lower ones (Produce)
+  Handler handle = nullptr;         // null if the API is not served
+  protocol::VersionRange versions;  // served versions; for Produce, ApiVersions also advertises older versions
   const char* name = nullptr;
 };
 
-// Accepts any API key. The result's `handle` is null if this listener does not serve the API.
+// Looks up the handler for an API key, which may be invalid. The result's `handle` is null if listeners with this role
+// do not serve the API.
 [[nodiscard]] const ApiHandler& find_handler(int16_t api_key, ListenerRole role);
 // The versions that ApiVersions advertises; empty if the listener does not serve the API.
 [[nodiscard]] const protocol::VersionRange& advertised_versions(const protocol::ApiInfo& api, ListenerRole role);
 
-// Each handler receives the gate for its API. A handler that omits authorization fails to compile, because the
-// parameter is unused. For APIs that Kafka does not authorize either, the parameter is unnamed.
+// Each handler receives the authorization gate for its API. A handler that omits authorization fails to compile,
+// because its `gate` parameter is unused. Handlers of APIs that Kafka does not authorize either leave the parameter
+// unnamed or mark the gate as open.
 runtime::task<Reply> handle_add_offsets_to_txn(RequestContext& context, Gate<ApiKey::add_offsets_to_txn> gate);
 runtime::task<Reply> handle_add_partitions_to_txn(RequestContext& context, Gate<ApiKey::add_partitions_to_txn> gate);
 runtime::task<Reply> handle_add_raft_voter(RequestContext& context, Gate<ApiKey::add_raft_voter> gate);
@@ -92,7 +94,7 @@ runtime::task<Reply> handle_envelope(RequestContext& context, Gate<ApiKey::envel
 runtime::task<Reply> handle_expire_delegation_token(RequestContext& context,
                                                     Gate<ApiKey::expire_delegation_token> gate);
 runtime::task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate);
-// Fetch on a controller listener.
+// Handles Fetch on a controller listener, where it replicates the metadata log (KIP-595).
 runtime::task<Reply> handle_fetch_metadata_log(RequestContext& context, Gate<ApiKey::fetch> gate);
 runtime::task<Reply> handle_fetch_snapshot(RequestContext& context, Gate<ApiKey::fetch_snapshot> gate);
 runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKey::find_coordinator> gate);

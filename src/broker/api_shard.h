@@ -31,18 +31,18 @@ class ApiShard {
 
   replicas::ReplicaShard& replicas;
   runtime::Shard& shard;
-  std::unique_ptr<security::Authorizer> authorizer;  // consulted by every request's gate
+  std::unique_ptr<security::Authorizer> authorizer;  // used for all authorization checks on this shard
   uint64_t acl_version = 0;                          // incremented on every ACL change
   RejectionLog rejections;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
   protocol::ResponsePool describe_pool;
   DescribeLimiter describe_limiter;
-  runtime::Mutex regex_matching;  // see match_names.h
+  runtime::Mutex regex_matching;  // allows one regex matching job at a time; see match_names.h
   FetchSessionCache fetch_sessions;
   Counter& partition_reads;  // partition reads for Fetch requests
-  // The maximum number of files that one Fetch response keeps open per shard. Without it, consumers catching up on many
-  // partitions could exhaust the file descriptors.
+  // The maximum number of files that one Fetch response keeps open per shard. Without this limit, consumers catching up
+  // on many partitions could exhaust the file descriptors.
   const size_t max_fetched_files;
   ShareSessions share_sessions;
   NotableWriters notable_writers;
@@ -54,10 +54,12 @@ class ApiShard {
   [[nodiscard]] ApiMetrics& api_metrics(int16_t api_key);
   // Registers the fetched-bytes counter, so that a new partition is reported as 0.
   void register_fetch_metrics(const std::string& topic, int32_t partition);
-  // Counts bytes that were sent to connections on this shard. The partition may live on any shard.
+  // Adds to a partition's fetched-bytes metric for records sent to a connection on this shard. Any shard may own the
+  // partition.
   void count_fetched(const replicas::PartitionKey& key, uint64_t bytes);
   void remove_fetch_metrics(const metadata::Topic& topic);
-  // Rate-limits logging of topic auto-creation failures, since clients retry several times per second.
+  // Whether a topic auto-creation failure may be logged now. Returns true at most once per minute, because clients
+  // retry several times per second.
   [[nodiscard]] bool may_log_missing_topic();
 
  private:

@@ -44,15 +44,17 @@ class Broker final : public replicas::Subscriber {
   runtime::PerShard<ApiShard> shards;
   ProducerIds producer_ids;
   LoggerLevel logger_level;
-  telemetry::ClientTelemetry telemetry;  // on shard 0
-  runtime::Mutex decoding_telemetry;     // on shard 0
+  telemetry::ClientTelemetry telemetry;  // accessed only on shard 0
+  runtime::Mutex decoding_telemetry;     // serializes the decoding of pushed metrics; used only on shard 0
   std::string cluster_id;
-  std::atomic<bool> is_unformatted{false};  // a voter without a cluster id rejects most requests
-  // Validates a new configuration against local files. Set by the node; callable from any shard.
+  // True while this node is a quorum voter that has no cluster id yet. Most requests are rejected in that state.
+  std::atomic<bool> is_unformatted{false};
+  // Validates a new broker configuration against the local files that it references, such as keystores. Set by the
+  // node; callable from any shard.
   using ConfigValidator = std::function<runtime::task<result<void, std::string>>(metadata::ConfigMap effective)>;
   ConfigValidator validate_config;
   std::vector<metadata::ListenerEndpoint> advertised_listeners;  // port 0 is replaced by the bound port
-  std::atomic<bool> ready{false};                                // recovered, registered and serving
+  std::atomic<bool> ready{false};                                // the broker has recovered, registered and is serving
 
   [[nodiscard]] ListenerRole role_of(std::string_view listener_name) const;
 

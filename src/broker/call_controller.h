@@ -6,8 +6,9 @@
 
 namespace moldau::broker {
 
-// On a broker listener, returns only after this node has applied the change, so that the client can read its own write.
-// On a controller listener, the client is another node, which waits for the change itself.
+// On a broker listener, returns only after this node has applied the resulting metadata change, so that the client can
+// read its own write. On a controller listener, there is no such wait: the client is another node, which waits until it
+// has applied the change locally.
 template <class Request>
 [[nodiscard]] runtime::task<quorum::ControllerChannel::Response<Request>> call_controller(const RequestContext& context,
                                                                                           security::Authorized access,

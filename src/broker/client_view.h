@@ -9,7 +9,8 @@
 
 namespace moldau::broker {
 
-// Adapts a gate to metadata::ClientAccess. Any check not listed for the API in schema/access.table is denied.
+// Adapts an authorization gate to metadata::ClientAccess. Any check not listed for the API in schema/access.table is
+// denied.
 template <protocol::ApiKey api>
 class GatedAccess final : public metadata::ClientAccess {
   using Operation = security::Operation;

@@ -11,7 +11,8 @@
 
 namespace moldau::broker {
 
-// The resource to authorize. Null for an unknown resource type, which is rejected with a different error.
+// Returns the ACL resource that protects a config resource. Returns null for an unknown resource type, which fails
+// validation instead of authorization.
 [[nodiscard]] inline std::optional<security::Resource> config_acl_resource(int8_t config_type, std::string_view name) {
   switch (static_cast<metadata::ResourceType>(config_type)) {
     case metadata::ResourceType::topic:

@@ -55,7 +55,7 @@ task<void> heartbeat_then_stop(TestBroker& node) {
   EXPECT_FALSE(image_of(node).find_broker(2)->fenced);
   co_await runtime::sleep_ms(3000);
   EXPECT_TRUE(image_of(node).find_broker(2)->fenced);
-  EXPECT_FALSE(image_of(node).find_broker(1)->fenced) << "the local broker";
+  EXPECT_FALSE(image_of(node).find_broker(1)->fenced) << "the local broker must stay unfenced";
 }
 
 TEST(RemoteBroker, is_fenced_when_heartbeats_stop) { server::with_broker(heartbeat_then_stop); }

@@ -55,8 +55,9 @@ static CreateTopicsRequest::CreatableTopic make_creatable_topic(const Broker& br
     set("max.message.bytes", "1048576");
     set("message.timestamp.type", "LogAppendTime");
     set("unclean.leader.election.enable", "false");
-    // A new leader of a schedule partition reads an entire journal partition, so the journal must stay small. The last
-    // minute of entries determines what to redeliver if a power loss truncated a target partition.
+    // This topic is the delivery journal of the schedule topics. A new leader of a schedule partition reads an entire
+    // journal partition, so the journal must stay small. The last minute of entries is exempt from compaction, because
+    // those entries determine which records to redeliver if a power loss truncated a target partition.
     set("segment.bytes", "1048576");
     set("delete.retention.ms", "600000");
     set("min.compaction.lag.ms", "60000");

@@ -9,9 +9,9 @@
 
 namespace moldau::broker {
 
-// Creates the topics that do not exist, using the node's defaults for regular and internal topics. Returns once they
-// are visible on every shard. Errors, such as an invalid name, are only logged. `requester` is the client whose quota
-// is charged; it is null for internal and dead-letter topics.
+// Creates the topics that do not exist, using the node's defaults for regular and internal topics. Returns once the
+// topics are visible on every shard. Errors, such as an invalid name, are only logged. `requester` is the client whose
+// controller mutation quota is charged, or null for internal and dead-letter topics.
 runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::string> names,
                                           const controller::Requester* requester = nullptr);
 

@@ -82,7 +82,8 @@ boost::json::value sorted(const boost::json::value& value) {
   return out;
 }
 
-// Kafka's error message for some denials contains its request object.
+// For some authorization failures, Kafka's error message contains a dump of its Java request object, so the message
+// cannot be compared.
 bool contains_request_dump(const Bytes& kafka_response) {
   return as_text(kafka_response).find("Request Request(") != std::string_view::npos;
 }
@@ -178,7 +179,8 @@ task<void> check_all_cases(TestBroker& broker) {
 
 TEST(DeniedCaller, gets_the_same_responses_as_from_kafka) { with_broker(check_all_cases); }
 
-// None of the requested topics and groups existed in the recorded Kafka cluster.
+// None of the requested topics and groups existed in the recorded Kafka cluster. If the responses still match after
+// these resources are created, the responses do not reveal whether they exist.
 task<void> check_with_existing_resources(TestBroker& broker) {
   co_await create_referenced_resources(broker);
   co_await check_all_cases(broker);
@@ -239,7 +241,7 @@ task<void> check_cluster_action_apis(TestBroker& broker) {
 }
 TEST(DeniedCaller, cannot_call_cluster_action_apis) { with_broker(check_cluster_action_apis); }
 
-TEST(DeniedCaller, is_covered_for_every_api_that_is_served) {
+TEST(DeniedCaller, every_served_api_has_a_recorded_case) {
   std::set<std::string> covered;
   for (const Case& test_case : cases()) covered.insert(test_case.api);
   for (const security::AccessLine& line : security::access_table) {

@@ -1,8 +1,9 @@
 // DescribeLimiter limits the number of concurrent describe and list requests on a shard.
 //
-// These requests are small but their responses can be large, and RequestMemory accounts for a response only once it is
-// built. Without a limit, a burst of a thousand requests would build all its responses first. A slot expires after a
-// short time: a request that takes longer is waiting for something, such as a commit, and must not block others.
+// These requests are small but their responses can be large, and RequestMemory accounts for a response only after the
+// response is built. Without a limit, a burst of a thousand requests would build all their responses before any memory
+// was charged. Each running request holds a slot, which expires after 100 ms: a request that takes longer is waiting
+// for something, such as a commit, and must not block other requests.
 //
 // Owned by the ApiShard, and used on its shard only.
 #pragma once

@@ -25,12 +25,14 @@ static Reply reject(RejectionKind kind, std::string detail) {
   return reply;
 }
 
-// Config changes are partly handled on the local node; see handlers/alter_configs.cc.
+// Whether a broker forwards this API's requests to the controller unchanged. Config changes are the exception, because
+// the receiving node handles part of them; see handlers/alter_configs.cc.
 static bool is_forwarded_whole(const protocol::ApiInfo& api) {
   return api.is_forwarded && api.key != ApiKey::alter_configs && api.key != ApiKey::incremental_alter_configs;
 }
 
-// The controller authorizes the client and returns a complete response, including the header (KIP-590).
+// Forwards a request to the active controller in an Envelope (KIP-590). The controller authorizes the client and
+// returns a complete response, including the header.
 static task<Reply> forward(RequestContext& context, ByteView frame) {
   auto response = co_await context.broker.controller.forward(
       {.frame = frame, .principal = &context.connection.principal, .client_host = context.connection.peer.host});
@@ -134,7 +136,8 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   task<Reply> work = is_for_controller                 ? forward(context, frame)
                      : describes_stored_state(api.key) ? shard.describe_limiter.run(handler.handle(context))
                                                        : handler.handle(context);
-  // Unauthenticated clients must not consume another client's quota or fill memory with client ids.
+  // Quotas apply only after authentication. Otherwise an unauthenticated client could consume another client's quota,
+  // or fill memory with quota state for arbitrary client ids.
   const bool is_authenticated = connection.sasl == nullptr || connection.sasl->is_authenticated();
   const bool has_quotas = is_authenticated && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
   Reply reply = co_await (has_quotas ? serve_metered(context, std::move(work)) : std::move(work));

@@ -8,12 +8,13 @@
 
 namespace moldau::broker {
 
-// Whether a request may start before earlier ones on its connection have finished. Produce and Fetch may overlap each
-// other; all others run alone, as in Kafka. Reads only the first two bytes of the frame.
+// Whether a request may start before earlier requests on its connection have finished. Produce and Fetch requests may
+// overlap each other; all other requests run one at a time, as in Kafka. Reads only the API key, in the first two bytes
+// of the frame.
 [[nodiscard]] bool may_overlap(ByteView frame);
 
-// Serves one request on the calling shard. `bytes` keeps `frame` alive. If the request is malformed, the reply contains
-// a rejection.
+// Serves one request on the calling shard. `frame_owner` keeps `frame` alive. If the request is malformed, the reply
+// contains a rejection, which closes the connection.
 runtime::task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
                                    std::shared_ptr<void> bytes);
 

@@ -1,4 +1,5 @@
-// DuplicateKeys finds the resources that appear more than once in a request. Kafka rejects these before authorization.
+// DuplicateKeys finds the resources that appear more than once in a request. Kafka rejects such duplicates before
+// authorization.
 #pragma once
 
 #include <map>

@@ -1,6 +1,7 @@
 // DuplicateLimiter prevents a request from amplifying work by listing the same resource thousands of times.
 //
-// Kafka returns a result for every occurrence. So does this node, up to a few duplicates per request.
+// Kafka returns a result for every occurrence of a resource. Moldau does the same for a few duplicates per request and
+// drops the rest.
 #pragma once
 
 #include <set>
@@ -14,7 +15,7 @@ class DuplicateLimiter {
   // Use a lower limit when each entry is expensive, such as a whole group.
   explicit DuplicateLimiter(size_t max_duplicates = 16) : max_duplicates_(max_duplicates) {}
 
-  // Records an occurrence and returns whether it exceeds the limit.
+  // Records an occurrence of `key`. Returns true if it is a duplicate and the request has exceeded its duplicate limit.
   [[nodiscard]] bool is_excess(Key key) {
     return !seen_.insert(std::move(key)).second && ++duplicates_ > max_duplicates_;
   }

@@ -1,4 +1,4 @@
-// The first batch of an idempotent producer in a partition.
+// Tests that an idempotent producer's later batches cannot overtake its first batch in a partition.
 #include "protocol/batch_builder.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
@@ -36,7 +36,8 @@ task<void> first_batch_scenario(TestBroker& broker) {
   EXPECT_EQ(co_await produce_sequence(broker, 7, 1), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(co_await produce_sequence(broker, 7, 0), ErrorCode::none);
   EXPECT_EQ(co_await produce_sequence(broker, 7, 1), ErrorCode::none);
-  EXPECT_EQ(co_await produce_sequence(broker, 8, 5), ErrorCode::none) << "an unknown producer may continue (KIP-360)";
+  EXPECT_EQ(co_await produce_sequence(broker, 8, 5), ErrorCode::none)
+      << "an unknown producer may start at any sequence number (KIP-360)";
 }
 
 TEST(FirstBatch, second_batch_cannot_overtake_a_rejected_first_batch) { server::with_broker(first_batch_scenario); }
@@ -50,7 +51,8 @@ TEST(UnconfirmedBatches, in_flight_batches_after_a_retriable_error_get_the_same_
   EXPECT_EQ(complete(1, not_leader_or_follower), not_leader_or_follower);
   EXPECT_EQ(complete(0, none), none) << "this batch was waiting for replication";
   for (int i = 0; i < 5; ++i) EXPECT_EQ(complete(2, out_of_order_sequence_number), not_leader_or_follower);
-  EXPECT_EQ(complete(2, out_of_order_sequence_number), out_of_order_sequence_number) << "the gap persists";
+  EXPECT_EQ(complete(2, out_of_order_sequence_number), out_of_order_sequence_number)
+      << "the sequence gap outlasted the in-flight batches";
   EXPECT_EQ(complete(1, none), none);
   EXPECT_EQ(batches.size_bytes(), 0U);
 }

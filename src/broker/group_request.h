@@ -1,4 +1,4 @@
-// Common code for group member requests. Each targets one group and requires READ permission on it.
+// Common code for group member requests. Each request targets one group and requires READ permission on that group.
 #pragma once
 
 #include "broker/api_shard.h"
@@ -16,11 +16,12 @@ namespace moldau::broker {
           .budget = budget};
 }
 
-// The group id is repeated in every committed offset, tombstone and metric series. Kafka has no such limit.
+// The maximum id length of a group that stores offsets. The length is limited because the group id is repeated in every
+// committed offset, tombstone and metric series. Kafka has no such limit.
 inline constexpr size_t max_committing_group_id_bytes = 1000;
 inline constexpr const char* share_group_id_too_long = "A share group id must not exceed 1000 bytes.";
 
-// For Gate::filter_authorized.
+// Maps a group id to its ACL resource, for use with Gate::filter_authorized.
 [[nodiscard]] inline std::optional<security::Resource> group_resource(const std::string& group_id) {
   return security::Resource{security::ResourceType::group, group_id};
 }

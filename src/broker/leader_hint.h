@@ -9,15 +9,16 @@
 
 namespace moldau::broker {
 
-// If `error` indicates stale leader metadata, sets `result.current_leader` and adds that broker to
-// `response.node_endpoints`. `topic` may be null. Call it only for versions that have these fields.
+// If `error` indicates stale leader metadata, sets `result.current_leader` and adds the leader to
+// `response.node_endpoints`. `topic` may be null. Call this only for response versions that have these fields.
 template <class Response, class PartitionResult>
 void add_leader_hint(const RequestContext& context, const metadata::Topic* topic, int32_t index,
                      protocol::ErrorCode error, Response& response, PartitionResult& result) {
   const bool is_not_leader = error == protocol::ErrorCode::not_leader_or_follower;
   if (topic == nullptr || (!is_not_leader && error != protocol::ErrorCode::fenced_leader_epoch)) return;
   const metadata::Partition* partition = topic->find(index);
-  // A leader that is not serving yet, or is isolated, must not redirect the client to itself.
+  // A leader that is not serving yet, or is isolated, must not name itself in the hint. The client would retry on the
+  // same broker without backoff.
   if (partition == nullptr || (is_not_leader && partition->leader == context.broker.config.node_id.value())) return;
   result.current_leader.leader_id = partition->leader;
   result.current_leader.leader_epoch = partition->leader_epoch;

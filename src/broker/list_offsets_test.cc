@@ -54,7 +54,8 @@ task<OffsetLookup> look_up(TestBroker& broker, int64_t timestamp_ms, int16_t ver
   co_return OffsetLookup{partition_response.error_code, partition_response.offset};
 }
 
-// If the leader reported no match, a consumer that seeks by timestamp would skip records that others have already read.
+// A new leader does not know yet which records are committed. If it reported that no record matches a timestamp, a
+// consumer that seeks by timestamp would skip records that other consumers have already read.
 task<void> new_leader_scenario(TestBroker& broker) {
   CreateTopicsRequest create_request;
   auto& topic = create_request.topics.emplace_back();

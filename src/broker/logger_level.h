@@ -1,7 +1,7 @@
 // LoggerLevel exposes the process log level under Kafka's level names. Clients change it through the BROKER_LOGGER
 // resource (KIP-412), whose only logger is "root".
 //
-// May be set and read on any shard. It is not persisted: after a restart the level is INFO.
+// The level may be set and read on any shard. It is not persisted: after a restart the level is INFO.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,5 @@
-// Batched group requests: every group gets a result, and each coordinator writes once.
+// Tests requests that list many groups: every group gets a result, and each __consumer_offsets partition is written
+// only once.
 #include <set>
 
 #include "protocol/messages/delete_groups_request.h"
@@ -71,7 +72,7 @@ TEST(ManyGroups, are_described_and_deleted_together) {
     protocol::DeleteGroupsRequest remove;
     remove.groups_names = group_ids_with_unknown();
     check((co_await broker.send<protocol::DeleteGroupsResponse>(std::move(remove))).results);
-    EXPECT_EQ(writes, 2) << "one for each partition of __consumer_offsets";
+    EXPECT_EQ(writes, 2) << "expected one write per __consumer_offsets partition";
   });
   machine.world.set_trace_sink(nullptr);
 }

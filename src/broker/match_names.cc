@@ -6,7 +6,8 @@
 
 namespace moldau::broker {
 
-// A step is one regex instruction applied to one character. Most patterns need far fewer steps than they are charged.
+// A step is one regex instruction applied to one character. Step counts are worst-case estimates; most patterns need
+// far fewer.
 static constexpr size_t steps_per_slice = size_t{1} << 22;
 static constexpr size_t max_steps_per_name = size_t{1} << 25;  // enough for any pattern on a topic name
 

@@ -1,6 +1,7 @@
-// Matches a client-supplied regular expression against many names. The worst-case cost is the program size times the
-// total name length, so matching runs off the shard, in slices that interleave with other clients' jobs. A shard
-// submits one slice at a time, so that a compressed batch never has to wait for many slices.
+// Matches a client-supplied regular expression against many names. The worst-case cost is the compiled regex size times
+// the total name length, so matching runs on a worker thread, in short slices that interleave with other clients' jobs.
+// A shard submits one slice at a time, because the same threads process compressed batches, whose appends would
+// otherwise queue up after many slices.
 #pragma once
 
 #include <functional>
@@ -13,7 +14,7 @@
 
 namespace moldau::broker {
 
-// Returns the next name, or null at the end. It is called on another thread.
+// Returns the next name to match, or null after the last name. Called on a worker thread.
 using NextName = std::function<const std::string*()>;
 
 // Returns the names that fully match, in input order. Returns null if the pattern is invalid or too expensive, or if

@@ -1,4 +1,5 @@
-// Merges the results of two stages of a request, grouped by topic as in Kafka.
+// Merges two lists of per-topic results, such as locally rejected partitions and a coordinator's results, so that the
+// response is grouped by topic as in Kafka.
 #pragma once
 
 #include <algorithm>

@@ -61,7 +61,7 @@ task<MeteredClientPtr> MeteredClients::create(quotas::ClientQuotas quotas, std::
                         .bucket = buckets_.table.bucket(spec.key, spec.limit->scope, burst_s, buckets_.owner.now_us())};
       return runtime::ready();
     });
-  if (quotas.shares_root_with(quotas_)) {  // the quotas may have changed while suspended
+  if (quotas.shares_root_with(quotas_)) {  // the quotas may have changed during the cross-shard call
     if (clients_.size() >= max_clients) clients_.clear();
     clients_.insert_or_assign(std::move(key), client);
   }
@@ -70,7 +70,7 @@ task<MeteredClientPtr> MeteredClients::create(quotas::ClientQuotas quotas, std::
 
 void MeteredClients::record_throttle(const MeteredClient& client, const char* quota, int64_t throttle_ms) {
   const MetricLabels labels{{"quota", quota}, {"user", client.user}, {"client_id", client.client_id}};
-  constexpr size_t max_series = 1000;  // each series uses kilobytes
+  constexpr size_t max_series = 1000;  // each metric series uses kilobytes of memory
   if (exported_labels_.size() >= max_series && !exported_labels_.contains(labels)) {
     for (const MetricLabels& old : exported_labels_) {
       metrics_.retire(throttle_count_metric, old);

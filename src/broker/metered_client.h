@@ -1,7 +1,7 @@
 // MeteredClient holds the quota state of a client, identified by user and client id across all its connections.
 //
-// MeteredClients caches these per shard. The token buckets are shared by all shards, so that a quota applies to the
-// whole broker. None of this is used unless a client quota is configured.
+// MeteredClients is the per-shard cache of MeteredClient objects. The token buckets are shared by all shards, so that a
+// quota applies to the whole broker. Neither class is used unless a client quota is configured.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,7 @@ class MeteredClient {
     quotas::BucketOptions options;
     std::shared_ptr<quotas::Bucket> bucket;
 
+    // Records usage, in bytes or microseconds, and returns the resulting throttle time in milliseconds.
     int64_t charge(double amount, int64_t now_us) const {
       return bucket ? bucket->consume(amount, options, now_us) : 0;
     }
@@ -36,8 +37,8 @@ class MeteredClient {
   Quota fetch;    // consumer_byte_rate
   Quota time;     // request_percentage, in microseconds per second
 
-  // The maximum size of one fetch. Exceeding the quota's burst would throttle the client for longer than the burst
-  // window.
+  // The maximum size of one fetch response, which equals the burst allowance of the fetch quota. A larger response
+  // would throttle the client for longer than the burst window.
   [[nodiscard]] int32_t max_fetch_bytes() const;
 };
 using MeteredClientPtr = std::shared_ptr<const MeteredClient>;

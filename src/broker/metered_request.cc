@@ -12,7 +12,8 @@ namespace moldau::broker {
 using protocol::ApiKey;
 using runtime::task;
 
-// Locates throttle_time_ms in a response frame. Null unless it is the first field of the response.
+// Locates throttle_time_ms in a response frame. Returns null unless throttle_time_ms is the first field of the
+// response.
 static std::byte* throttle_time_in(Reply& reply, int16_t api_key, int16_t version) {
   const int16_t first_version = protocol::first_version_with_throttle_time(api_key);
   if (first_version < 0 || version < first_version) return nullptr;
@@ -37,7 +38,7 @@ task<Reply> serve_metered(RequestContext& context, task<Reply> work) {
   context.metered_client = client;
   const bool is_timed = client->time.bucket != nullptr;
   Reply reply = co_await (is_timed ? charge_time(client, std::move(work)) : std::move(work));
-  if (context.metered_client == nullptr) co_return reply;  // the client turned out to be a broker
+  if (context.metered_client == nullptr) co_return reply;  // the client is a broker, which is exempt from quotas
 
   std::byte* const throttle_field = throttle_time_in(reply, context.api_key, context.version);
   const int32_t response_throttle_ms = throttle_field == nullptr ? 0 : load_be<int32_t>(throttle_field);
@@ -50,7 +51,7 @@ task<Reply> serve_metered(RequestContext& context, task<Reply> work) {
     const int32_t throttle_time_ms = throttle_client(context, quotas::request_percentage, throttle_ms);
     if (throttle_field != nullptr) store_be(throttle_field, throttle_time_ms);
   }
-  if (is_timed) reply.metered_client = client;  // sending the response takes time too
+  if (is_timed) reply.metered_client = client;  // the send time also counts against the quota
   co_return reply;
 }
 

@@ -10,7 +10,8 @@ namespace moldau::broker {
 // `work` handles the request. While it runs, handlers find the client in `context.metered_client`.
 [[nodiscard]] runtime::task<Reply> serve_metered(RequestContext& context, runtime::task<Reply> work);
 
-// Throttles a client that exceeded a quota. Returns the throttle time for the response.
+// Mutes the connection of a client that exceeded the quota named `quota`. Returns the value for the response's
+// throttle_time_ms.
 int32_t throttle_client(RequestContext& context, const char* quota, int64_t throttle_ms);
 
 }  // namespace moldau::broker

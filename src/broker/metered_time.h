@@ -1,5 +1,6 @@
-// Charges work to a client's request_percentage quota, counting the time that it runs on its shard until it first
-// suspends. Later time is not counted; it is small, because requests wait for disks and other brokers only at the end.
+// Charges a task's run time to the client's request_percentage quota (KIP-124). Only the time until the task first
+// suspends is counted. The remaining run time is small, because requests wait for disks and other brokers only after
+// most of their work is done.
 #pragma once
 
 #include <optional>

@@ -4,7 +4,7 @@
 
 namespace moldau::broker {
 
-static constexpr size_t max_client_id_bytes = 250;  // clients may send 32 KB
+static constexpr size_t max_client_id_bytes = 250;  // longer client ids (up to 32 KB) are truncated
 
 static int64_t last_seen_ms(const NotableWriter& writer) {
   return std::max(writer.last_unsafe_timestamp, writer.last_oversized_timestamp);

@@ -1,6 +1,6 @@
-// NotableWriters tracks clients that produced with acks=0 or 1, or sent batches larger than the default
-// max.message.bytes. Neither the log nor the standard Kafka protocol identifies them; `moldau doctor` queries this
-// list.
+// NotableWriters tracks producers with risky settings: those that used acks=0 or acks=1, or sent batches larger than
+// the default max.message.bytes. `moldau doctor` queries this list, because neither the log nor the standard Kafka
+// protocol identifies such producers.
 //
 // Each shard tracks its own connections and keeps the most recently seen entries, keyed by topic and client id.
 #pragma once
@@ -31,7 +31,7 @@ class NotableWriters {
  public:
   static constexpr size_t max_writers = 200;
 
-  // `write` must be notable.
+  // Adds or updates the entry for this topic and client id. Requires `write.is_notable()`.
   void record(std::string_view topic, std::string_view client_id, const TopicWrite& write, int64_t now_ms);
   [[nodiscard]] const std::vector<NotableWriter>& all() const { return writers_; }
 

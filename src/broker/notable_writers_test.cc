@@ -7,7 +7,7 @@
 namespace moldau::broker {
 namespace {
 
-TEST(NotableWritersTest, safe_writes_of_usual_size_are_not_notable) {
+TEST(NotableWritersTest, acks_all_writes_within_the_default_size_limit_are_not_tracked) {
   EXPECT_FALSE((TopicWrite{.acks = -1, .largest_batch_bytes = default_max_message_bytes}.is_notable()));
   EXPECT_TRUE((TopicWrite{.acks = -1, .largest_batch_bytes = default_max_message_bytes + 1}.is_notable()));
   EXPECT_TRUE((TopicWrite{.acks = 1}.is_notable()));

@@ -176,20 +176,21 @@ task<void> schedule_scenario(TestBroker& broker) {
       co_await broker.send<AlterConfigsResponse>(make_schedule_request<AlterConfigsRequest>("secret", "open"));
   EXPECT_EQ(leak.responses.at(0).error_code, denied_topic);
 
-  // Denying one entry must not let its unchecked duplicate through.
+  // If only the unauthorized entry were removed, its duplicate would reach the controller as a valid entry without
+  // having been authorized.
   CreateTopicsRequest duplicate_request = make_create_topics_request({"twin", "twin"});
   add_schedule(duplicate_request.topics[0].configs, "secret");
   const auto error_response = co_await broker.send<CreateTopicsResponse>(duplicate_request);
   EXPECT_EQ(error_response.topics.at(0).error_code, ErrorCode::invalid_request);
 }
-TEST(PartialAccess, a_schedule_needs_access_to_its_records_target_and_group) { with_broker(schedule_scenario); }
+TEST(PartialAccess, schedule_configs_require_permissions_on_source_target_and_group) { with_broker(schedule_scenario); }
 
 task<void> streams_schedule_scenario(TestBroker& broker) {
   co_await allow_some_schedules(broker);
   FindCoordinatorRequest find;
   find.coordinator_keys = {"ours"};
   co_await broker.send<FindCoordinatorResponse>(find);
-  co_await runtime::sleep_ms(1000);  // until the coordinator has loaded
+  co_await runtime::sleep_ms(1000);  // wait for the group coordinator to load
   StreamsGroupHeartbeatRequest request;
   request.group_id = "ours";
   request.member_id = "member";
@@ -212,7 +213,7 @@ task<void> streams_schedule_scenario(TestBroker& broker) {
   EXPECT_THAT(details, ::testing::HasSubstr("Write permission on the target"));
   EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic("new"), nullptr);
 }
-TEST(PartialAccess, a_streams_topology_needs_access_to_the_target_of_a_schedule) {
+TEST(PartialAccess, streams_topology_requires_write_permission_on_a_schedule_target) {
   with_broker(streams_schedule_scenario);
 }
 
@@ -421,7 +422,8 @@ task<void> config_scenario(TestBroker& broker) {
 }
 TEST(PartialAccess, configs_are_authorized_per_resource) { with_broker(config_scenario); }
 
-// Even if the broker rejects one of two changes to a resource before forwarding, the other still counts as a duplicate.
+// The request lists a resource twice. Even though the first entry would fail local validation, the second entry must
+// still be rejected as a duplicate.
 task<void> duplicate_resource_scenario(TestBroker& broker) {
   allow_only(broker, [](RuleAuthorizer&) {});
   broker.broker().validate_config = [](const metadata::ConfigMap& effective) -> task<result<void, std::string>> {

@@ -18,7 +18,7 @@
 
 namespace moldau::broker {
 
-// A topic to which the caller has access. `topic` is null if it does not exist.
+// A topic that the caller is authorized to access. `topic` is null if the topic does not exist.
 struct ResolvedTopic {
   security::Authorized access;
   const metadata::Topic* topic = nullptr;
@@ -26,9 +26,9 @@ struct ResolvedTopic {
   [[nodiscard]] bool has(int32_t partition) const { return topic != nullptr && topic->find(partition) != nullptr; }
 };
 
-// Finds a topic by id if the version of the request has ids, or else by name, and checks access to it. Fails with
-// UNKNOWN_TOPIC_ID or TOPIC_AUTHORIZATION_FAILED. An unknown name is not an error here, because access is checked
-// first: a caller without access must not learn whether the topic exists.
+// Finds a topic by `id` if present, or else by name, and authorizes `operation` on the topic. Fails with
+// UNKNOWN_TOPIC_ID or TOPIC_AUTHORIZATION_FAILED. An unknown name is not an error here, because authorization comes
+// first: an unauthorized caller must not learn whether the topic exists.
 template <security::Operation operation, protocol::ApiKey api>
 [[nodiscard]] result<ResolvedTopic, protocol::ErrorCode> resolve_topic(security::Gate<api> gate,
                                                                        const metadata::MetadataImage& image,
@@ -52,7 +52,8 @@ concept PartitionOperation = requires(const Call& call, replicas::Partition& par
   call.reject(error);
 };
 
-// Whether this replica may serve the call. Only the leader may, unless the call defines accepts().
+// Whether this replica may serve the call. By default only the leader may; a call can override that by defining
+// accepts().
 template <PartitionOperation Call>
 [[nodiscard]] bool can_serve(const Call& call, const replicas::Partition& partition) {
   if constexpr (requires { call.accepts(partition); })
@@ -61,8 +62,9 @@ template <PartitionOperation Call>
     return partition.may_serve_as_leader();
 }
 
-// The error for a replica that cannot serve the call. As in Kafka, a leader epoch mismatch takes precedence: it tells
-// the client whether its own metadata or this node's is stale (KIP-320).
+// The error for a replica that cannot serve the call. As in Kafka, a leader epoch mismatch takes precedence over
+// NOT_LEADER_OR_FOLLOWER, because the epoch error shows whether the client or this node has the stale metadata
+// (KIP-320).
 template <PartitionOperation Call>
 [[nodiscard]] protocol::ErrorCode replica_error(const Call& call, const replicas::Partition& partition) {
   const protocol::ErrorCode error = partition.unavailable_error();
@@ -74,7 +76,8 @@ template <PartitionOperation Call>
   return error;
 }
 
-// For requests where the cost of two std::functions does not matter.
+// A general-purpose PartitionOperation, for requests where the overhead of two std::function objects per partition does
+// not matter.
 struct PartitionCall {
   security::Authorized access;  // topic authorization
   replicas::PartitionKey key;
@@ -88,8 +91,8 @@ struct PartitionCall {
   }
 };
 
-// A call declares `static constexpr bool is_concurrent = true` if its partitions may wait a long time for other
-// brokers.
+// A call type declares `static constexpr bool is_concurrent = true` if run() may wait a long time for other brokers.
+// Such calls run concurrently on their shard instead of one after another.
 template <class Call>
 inline constexpr bool is_concurrent = requires { requires Call::is_concurrent; };
 
@@ -97,7 +100,8 @@ template <PartitionOperation Call>
 runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
   runtime::Scope work;
   size_t served = 0;
-  // Each concurrent call uses kilobytes while it waits, so limit the number of duplicate partitions in a request.
+  // Each concurrent call uses kilobytes of memory while it waits, so limit the number of duplicate partitions in a
+  // request.
   constexpr size_t max_duplicates = 2000;
   std::unordered_set<const replicas::Partition*> seen;
   auto is_excess = [&, duplicates = size_t{0}](const replicas::Partition* partition) mutable {
@@ -105,7 +109,8 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
   };
   for (const Call& call : calls) {
     if (&shard.replicas.shard_of(call.key.topic_id, call.key.partition) != &shard) continue;
-    // Never yield between appends: the connection's next request could overtake them.
+    // Never yield between concurrent calls, which include appends: the connection's next request could overtake the
+    // remaining appends and reorder a producer's batches.
     if (!is_concurrent<Call> && ++served % 16 == 0 && shard.shard.is_turn_long()) co_await runtime::yield();
     replicas::Partition* partition = shard.find(call.key.topic_id, call.key.partition);
     if (partition == nullptr)
@@ -122,8 +127,9 @@ runtime::task<void> call_local_partitions(replicas::ReplicaShard& shard, const s
   if (work.running() > 0) co_await work.join();
 }
 
-// Runs each shard's calls in order, sequentially unless they are concurrent, and different shards in parallel.
-// `metered_client`, if not null, is charged for the time spent on other shards.
+// Runs each call on its partition's owning shard, with shards running in parallel. On each shard, calls start in order
+// and, unless `is_concurrent` is set, run one at a time. `metered_client`, if not null, is charged for the time spent
+// on other shards.
 template <PartitionOperation Call>
 runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Call> calls,
                                     MeteredClientPtr metered_client = nullptr) {

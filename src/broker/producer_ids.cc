@@ -26,7 +26,7 @@ task<result<ProducerId, ErrorCode>> ProducerIds::next_local() {
   }
   if (ready) co_return *ready;
   if (const std::optional<ProducerId> id = ids_.allocate()) co_return *id;
-  co_return fail(ErrorCode::coordinator_load_in_progress);  // clients retry
+  co_return fail(ErrorCode::coordinator_load_in_progress);  // a retriable error
 }
 
 }  // namespace moldau::broker

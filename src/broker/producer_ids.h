@@ -18,7 +18,8 @@ class ProducerIds {
   ProducerIds(replicas::Replicas& replicas, quorum::ControllerChannel& controller)
       : replicas_(replicas), controller_(controller) {}
 
-  // Returns an id that is unique in the cluster.
+  // Returns a producer id that is unique in the cluster. Fails with COORDINATOR_LOAD_IN_PROGRESS if no producer id
+  // block is available.
   [[nodiscard]] runtime::task<result<ProducerId, protocol::ErrorCode>> next();
 
  private:

@@ -53,7 +53,7 @@ void RejectionLog::count(const Rejection& rejection, std::string_view listener, 
   counters_[static_cast<size_t>(rejection.kind)]->add();
   for (const LogRateLimiter::Suppressed& suppressed : limit_.take_suppressed()) log_suppressed(suppressed);
   const std::string source = fmt::format("{} on listener {}", peer, listener);
-  // Only authentication failures are distinguished by their message, which includes the user name.
+  // Rate-limit authentication failures per message, which includes the user name, and all other rejections per kind.
   const bool is_authentication = rejection.kind == RejectionKind::authentication;
   const std::string line = is_authentication ? rejection.detail : std::string(rejection_kind_name(rejection.kind));
   if (limit_.should_log(source, line)) log_warning("closed a connection from {}: {}", source, rejection.detail);

@@ -38,9 +38,9 @@ struct Rejection {
 class RejectionLog {
  public:
   explicit RejectionLog(MetricRegistry& metrics);
-  // `peer`: the client's address.
+  // Counts the rejection and logs it, subject to rate limiting. `peer` is the client's address.
   void count(const Rejection& rejection, std::string_view listener, std::string_view peer);
-  // Counts an authentication failure; count() logs it.
+  // Counts an authentication failure in the metrics. To log the failure, also call record().
   void count_authentication_failure(const std::string& listener, const std::string& mechanism);
 
  private:

@@ -23,8 +23,8 @@ TEST(RejectionLog, noisy_client_does_not_suppress_logs_about_others) {
   world.boot(world.add_node("node"), [&](runtime::Environment&) -> runtime::task<void> {
     MetricRegistry metrics;
     RejectionLog rejections(metrics);
-    const Rejection bob{RejectionKind::authentication, "its login failed: wrong password for user bob"};
-    const Rejection admin{RejectionKind::authentication, "its login failed: wrong password for user admin"};
+    const Rejection bob{RejectionKind::authentication, "authentication failed: wrong password for user bob"};
+    const Rejection admin{RejectionKind::authentication, "authentication failed: wrong password for user admin"};
     for (int i = 0; i < 100; ++i) rejections.count(bob, "INSIDE", "10.0.0.1");
     rejections.count(bob, "OUTSIDE", "10.0.0.1");
     rejections.count(bob, "INSIDE", "10.6.6.6");

@@ -52,12 +52,13 @@ protocol::Reader body_reader(const RequestContext& context) {
 }
 
 bool charge_request(RequestContext& context, const protocol::Reader& reader) {
-  // For each request element, a handler holds a call or record, a larger result, and its encoding. Strings and byte
-  // arrays are copied fewer times.
+  // Estimate the peak memory use. For each array element in the request, a handler holds a partition call or record, a
+  // larger result entry, and the encoded result, hence the factor of 8. Strings and byte arrays are copied fewer times,
+  // hence the factor of 3.
   const bool is_produce = context.api_key == static_cast<int16_t>(protocol::ApiKey::produce);
   const size_t copied_bytes = is_produce ? 0 : std::min(reader.position(), reader.weight_bytes());
   const size_t bytes = 8 * (reader.weight_bytes() - copied_bytes) + 3 * copied_bytes;
-  if (!is_produce) {  // the request may be parked for a long time
+  if (!is_produce) {  // release the frame, since the request may be parked for a long time
     context.body = {};
     context.bytes = nullptr;
   }

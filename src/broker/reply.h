@@ -16,15 +16,15 @@ inline constexpr const char* unencodable_response =
 
 // Starts a response frame: reserves the size prefix and writes the response header.
 [[nodiscard]] protocol::Writer begin_reply(const RequestContext& context);
-// Fills in the size prefix. The reply has one file range per splice in the writer, and the caller must set their files
-// in order. If encoding failed, the reply closes the connection.
+// Finishes a response frame by filling in the size prefix. The reply has one file range per splice in the writer, and
+// the caller must set the file and position of each range. If encoding failed, the reply closes the connection.
 [[nodiscard]] Reply end_reply(const RequestContext& context, protocol::Writer writer);
 
 [[nodiscard]] Reply reject_malformed(const RequestContext& context, const protocol::DecodeError& error);
 
 [[nodiscard]] protocol::Reader body_reader(const RequestContext& context);
-// Charges the decoded request to the connection's memory, and releases the frame unless records point into it. Returns
-// false if the charge caused the connection to be closed.
+// Charges the decoded request to the connection's memory account. Releases the request frame, except for Produce, whose
+// records point into the frame. Returns false if the charge caused the connection to be closed.
 [[nodiscard]] bool charge_request(RequestContext& context, const protocol::Reader& reader);
 
 template <class Request>

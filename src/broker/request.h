@@ -1,7 +1,7 @@
 // The request context and reply types used by handlers.
 //
-// broker/dispatch creates a RequestContext for each frame, and the handler of its API returns a Reply. Both live on the
-// shard of their connection. Records in a decoded request point into the frame, which the context keeps alive.
+// broker/dispatch creates a RequestContext for each request frame, and the API's handler returns a Reply. Both objects
+// live on the connection's shard. Records in a decoded request point into the frame, which the context keeps alive.
 #pragma once
 
 #include <cstdint>
@@ -50,16 +50,17 @@ struct ClientConnection {
   runtime::Address local;
   std::string listener_name;
   ListenerRole role = ListenerRole::broker;
-  std::string software_name;  // from ApiVersions (KIP-511); "unknown" until then
+  std::string software_name;  // from the ApiVersions request (KIP-511); "unknown" before that request
   std::string software_version;
   std::shared_ptr<ConnectionWatch> watch;
   RequestMemory::Holder* memory = nullptr;  // null if request memory is not tracked
   UnconfirmedBatches unconfirmed_batches;
-  uint64_t follower_fetches = 0;  // each new follower fetch completes earlier parked ones
+  // The number of follower fetches received. When it changes, earlier parked fetches on this connection complete.
+  uint64_t follower_fetches = 0;
   std::weak_ptr<replicas::FetchWatch> waiting_fetch;
-  bool is_forwarded = false;        // by a broker, in an Envelope
+  bool is_forwarded = false;        // a broker forwarded the request in an Envelope
   bool got_not_controller = false;  // the last request failed with NOT_CONTROLLER
-  int64_t throttled_until_us = 0;   // the connection is muted until then
+  int64_t throttled_until_us = 0;   // a quota mutes the connection until this time
 };
 
 [[nodiscard]] inline security::Caller caller_of(const ClientConnection& connection) {
@@ -74,12 +75,13 @@ struct RequestContext {
   int16_t version = 0;
   int32_t correlation_id = 0;
   std::string client_id;
-  ByteView body;                // after the header
+  ByteView body;                // the request bytes after the header
   std::shared_ptr<void> bytes;  // keeps `body` and all views into it alive
-  int64_t received_us = 0;      // on the shard's clock
-  // The client's quota state, if quotas may apply. A handler resets it if the client turns out to be another node.
+  int64_t received_us = 0;      // arrival time, on the shard's clock
+  // The client's quota state, or null if no quota can apply. A handler clears it if the client turns out to be another
+  // node, since nodes are exempt from client quotas.
   std::shared_ptr<const MeteredClient> metered_client = nullptr;
-  RequestMemory::Charge memory;  // covers the decoded request and its processing
+  RequestMemory::Charge memory;  // memory charged for the decoded request and its processing
 
   // The latest metadata image on this shard.
   [[nodiscard]] metadata::MetadataImagePtr image() const;

@@ -57,7 +57,8 @@ void RequestMemory::enforce(Holder& requester, size_t limit_bytes, size_t min_by
     open_bytes += holder->bytes_;
     if (holder->bytes_ - holder->protected_bytes_ > allowance_bytes) victims.push_back(holder);
   }
-  // Evicted connections may still hold memory, for example for group members waiting on a rebalance.
+  // Evicted connections may still hold memory, for example for group members waiting on a rebalance. If usage stays far
+  // above the limit despite earlier evictions, close the requesting connection instead.
   if (others_bytes - largest_bytes > limit_bytes * 3 / 2) return requester.evict_();
   std::ranges::sort(victims, std::greater(), &Holder::bytes_);
   for (Holder* victim : victims) {

@@ -1,9 +1,10 @@
 // RequestMemory limits the memory held by a shard's received requests: the decoded request, its working state, and the
 // response until it is sent.
 //
-// Requests cannot wait for this memory, because holders may block indefinitely: a fetch waiting for records, or a
-// response to a client that does not read. Instead, at the limit, a new request evicts the connections that hold the
-// most. The largest holder is not counted, so a single response may exceed the limit.
+// Requests cannot wait for this memory to be released, because it may be held indefinitely: by a fetch waiting for
+// records, or by a response to a client that does not read. Instead, at the limit, a new request evicts (closes) the
+// connections that use the most memory. The connection with the highest usage does not count toward the limit, so a
+// single response may exceed the limit.
 //
 // Owned by the ApiShard, and used on its shard only.
 #pragma once
@@ -17,13 +18,13 @@ namespace moldau::broker {
 
 class RequestMemory {
  public:
-  // The amount guaranteed to every connection, regardless of total usage.
+  // The memory guaranteed to every connection, regardless of total usage.
   static constexpr size_t allowance_bytes = 32 << 10;
 
-  // The memory account of one connection. Must outlive its charges.
+  // The memory account of one connection. Must outlive every Charge made against it.
   class Holder {
    public:
-    // `evict` closes the connection, which makes its requests finish soon.
+    // `evict` must close the connection, so that the connection's requests finish soon and release their memory.
     Holder(RequestMemory& memory, std::function<void()> evict);
     ~Holder();
     Holder(const Holder&) = delete;
@@ -32,7 +33,8 @@ class RequestMemory {
     [[nodiscard]] size_t bytes() const { return bytes_; }
     // Whether the connection may start another request while earlier ones are in flight.
     [[nodiscard]] bool may_hold_more() const;
-    // Marks the connection as closed, so evicting it would free no additional memory.
+    // Marks the connection as closed. It is then no longer an eviction candidate, because eviction would free no
+    // additional memory.
     void mark_closed() { is_closed_ = true; }
     [[nodiscard]] bool is_closed() const { return is_closed_; }
 
@@ -42,16 +44,17 @@ class RequestMemory {
     std::function<void()> evict_;
     std::list<Holder*>::iterator position_;
     size_t bytes_ = 0;
-    size_t protected_bytes_ = 0;  // included in `bytes_`
+    size_t protected_bytes_ = 0;  // the part of `bytes_` from protected charges
     bool is_closed_ = false;
   };
 
-  // An amount of memory charged to a holder until this object is destroyed.
+  // An amount of memory charged to a connection's account until this object is destroyed.
   class Charge {
    public:
     Charge() = default;
-    // May evict other holders, or this one if already evicted holders still use too much. A protected charge does not
-    // make its holder an eviction candidate, because closing the connection would lose records sent with acks=0.
+    // May evict other connections. Evicts the charged connection instead if already evicted connections still use too
+    // much memory. A protected charge, as used for Produce, does not make its connection an eviction candidate, because
+    // closing the connection would lose records sent with acks=0.
     Charge(Holder& holder, size_t bytes, bool is_protected = false);
     Charge(Charge&& other) noexcept
         : holder_(std::exchange(other.holder_, nullptr)), bytes_(other.bytes_), is_protected_(other.is_protected_) {}
@@ -69,7 +72,7 @@ class RequestMemory {
     bool is_protected_ = false;
   };
 
-  // While `is_memory_low` returns true, holders larger than 1 MiB share a quarter of the limit.
+  // While `is_memory_low` returns true, the connections that use more than 1 MiB each share a quarter of the limit.
   explicit RequestMemory(
       size_t limit_bytes, std::function<bool()> is_memory_low = [] { return false; })
       : limit_bytes_(limit_bytes), is_memory_low_(std::move(is_memory_low)) {}
@@ -78,7 +81,7 @@ class RequestMemory {
 
  private:
   void make_room(Holder& requester);
-  // Counts only the holders of at least `min_bytes`.
+  // Evicts connections to enforce `limit_bytes`, considering only those that use at least `min_bytes`.
   void enforce(Holder& requester, size_t limit_bytes, size_t min_bytes);
 
   size_t limit_bytes_;

@@ -26,7 +26,7 @@ struct RequestMemoryTest : testing::Test {
   std::deque<ChargedConnection> connections;
 };
 
-TEST_F(RequestMemoryTest, evicts_the_largest_holder) {
+TEST_F(RequestMemoryTest, evicts_the_connection_that_uses_the_most_memory) {
   const ChargedConnection& huge = hold(50 * mib);
   const ChargedConnection& large = hold(9 * mib);
   const ChargedConnection& small = hold(2 * mib);
@@ -43,7 +43,7 @@ TEST_F(RequestMemoryTest, does_not_evict_protected_producers) {
   EXPECT_TRUE(connections[1].holder.is_closed());
 }
 
-TEST_F(RequestMemoryTest, rejects_large_requests_while_closed_connections_hold_too_much) {
+TEST_F(RequestMemoryTest, rejects_large_requests_while_closed_connections_hold_too_much_memory) {
   for (int i = 0; i < 6; ++i) hold(8 * mib);
   EXPECT_TRUE(hold(mib).holder.is_closed());
   EXPECT_FALSE(hold(RequestMemory::allowance_bytes).holder.is_closed());
@@ -51,13 +51,13 @@ TEST_F(RequestMemoryTest, rejects_large_requests_while_closed_connections_hold_t
   EXPECT_EQ(memory.used_bytes(), 0U);
 }
 
-TEST_F(RequestMemoryTest, large_holder_cannot_start_another_request) {
+TEST_F(RequestMemoryTest, connection_with_high_usage_cannot_start_another_request) {
   EXPECT_TRUE(hold(mib).holder.may_hold_more());
   EXPECT_FALSE(hold(20 * mib).holder.may_hold_more());
   EXPECT_FALSE(connections.front().holder.may_hold_more()) << "the shard is over its limit";
 }
 
-TEST_F(RequestMemoryTest, keeps_fewer_large_holders_while_memory_is_low) {
+TEST_F(RequestMemoryTest, low_memory_reduces_the_limit_for_connections_with_high_usage) {
   const ChargedConnection& small = hold(mib / 2);
   const ChargedConnection& large = hold(4 * mib);
   hold(3 * mib);

@@ -1,5 +1,6 @@
-// Authorization for schedule topic configs. Brokers deliver records with their own privileges, so the caller must be
-// authorized to perform the same operations directly. The checks do not consult the metadata, so they cannot leak it.
+// Authorization for schedule topic configs. Brokers deliver scheduled records with broker privileges, so the caller
+// must be authorized to perform the same operations directly; otherwise a schedule topic would bypass the ACLs. The
+// checks do not consult the metadata, so they cannot reveal whether a topic exists.
 #pragma once
 
 #include <optional>
@@ -11,7 +12,8 @@
 
 namespace moldau::broker {
 
-// The value that a request entry assigns to `key`, trimmed as the controller will trim it; empty if it assigns none.
+// The value that a request's config entry assigns to `key`, with whitespace trimmed as the controller will trim it.
+// Empty if the entry does not set `key`.
 [[nodiscard]] std::string_view value_set_by(const auto& config, std::string_view key) {
   constexpr int8_t delete_operation = 1;
   if constexpr (requires { config.config_operation; })
@@ -37,7 +39,8 @@ template <protocol::ApiKey api>
   return std::nullopt;
 }
 
-// Overload for an existing topic. Also requires Read, because the topic's records would become readable in the target.
+// Overload for an existing topic. Also requires Read permission on that topic, because its records would become
+// readable in the target topic.
 template <protocol::ApiKey api>
 [[nodiscard]] std::optional<metadata::ApiError> schedule_denial(const security::Gate<api>& gate, const auto& configs,
                                                                 std::string_view topic) {

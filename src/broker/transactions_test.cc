@@ -207,14 +207,16 @@ task<void> markers_scenario(TestBroker& broker) {
   EXPECT_EQ(co_await produce(broker, {0}, 0), Errors{ErrorCode::none});
   EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 0);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true), ErrorCode::none);
-  EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 2) << "the record and the marker";
+  EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 2)
+      << "the last stable offset is past the record and the marker";
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true), ErrorCode::none) << "the coordinator may retry";
 
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, -1), ErrorCode::transaction_coordinator_fenced);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, 0, -1), ErrorCode::invalid_producer_epoch);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, 1), ErrorCode::not_leader_or_follower)
       << "an unknown epoch would fence the real coordinator";
-  EXPECT_EQ(co_await end_transaction(broker, "t", 2, true), ErrorCode::unknown_topic_or_partition) << "no replica";
+  EXPECT_EQ(co_await end_transaction(broker, "t", 2, true), ErrorCode::unknown_topic_or_partition)
+      << "no local replica";
   EXPECT_EQ(co_await end_transaction(broker, "t", 9, true), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(co_await end_transaction(broker, "none", 0, true), ErrorCode::unknown_topic_or_partition);
 }
@@ -257,7 +259,7 @@ task<void> verification_scenario(TestBroker& broker, Coordinator& coordinator) {
   EXPECT_EQ(co_await produce(broker, {0}, 2, 12), Errors{ErrorCode::concurrent_transactions});
   EXPECT_EQ(co_await fetch_last_stable_offset(broker, "t", 0), 3) << "a rejected batch was appended";
 }
-TEST(Transactions, the_first_batch_of_a_partition_is_verified) {
+TEST(Transactions, first_transactional_batch_in_a_partition_is_verified) {
   Coordinator coordinator;
   with_coordinator(coordinator, [&](TestBroker& broker) { return verification_scenario(broker, coordinator); });
 }
@@ -276,8 +278,9 @@ task<void> pipeline_scenario(TestBroker& broker) {
   co_await requests.join();
   EXPECT_EQ(errors, std::vector<Errors>(in_flight, Errors{ErrorCode::none}));
 }
-// A batch that arrives while the first one is being written must still be verified; the next one need not.
-TEST(Transactions, batches_do_not_overtake_one_that_is_being_verified) {
+// A batch that arrives while the transaction's first batch is being written still needs verification by the
+// coordinator. A batch that arrives after that write needs none, so it could overtake the batch that is being verified.
+TEST(Transactions, later_batches_do_not_overtake_a_batch_awaiting_verification) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Coordinator coordinator{.delay_ms = 20};
     with_coordinator(coordinator, pipeline_scenario, seed, 5000);
@@ -321,13 +324,14 @@ task<void> offsets_scenario(TestBroker& broker) {
             ErrorCode::transaction_coordinator_fenced);
   EXPECT_EQ((co_await fetch_offset(broker)).committed_offset, 7);
 }
-TEST(Transactions, offsets_take_effect_with_the_marker) {
+TEST(Transactions, transactional_offsets_take_effect_with_the_commit_marker) {
   Coordinator coordinator;
   with_coordinator(coordinator, offsets_scenario);
   EXPECT_EQ(coordinator.requests, 2);
 }
 
-// This node coordinates a transaction in a partition of broker 2, which is not running.
+// This node coordinates a transaction that includes a partition led by broker 2. Broker 2 is not running, so the marker
+// cannot be written.
 task<void> unwritable_marker_scenario(TestBroker& broker) {
   co_await register_coordinator(broker.broker());
   co_await make_topic(broker, "__transaction_state", {1});

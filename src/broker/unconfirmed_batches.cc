@@ -13,9 +13,9 @@ static bool is_retriable_rejection(ErrorCode error) {
 }
 
 ErrorCode UnconfirmedBatches::complete(Key key, int32_t first_sequence, ErrorCode error, int64_t now_us) {
-  constexpr int8_t max_in_flight = 5;  // the limit for idempotent producers
+  constexpr int8_t max_in_flight = 5;  // the in-flight request limit of idempotent producers
   if (is_retriable_rejection(error) && !MOLDAU_MUTANT("gap-after-rejection-reported")) {
-    (void)track(key, first_sequence, now_us);  // an earlier batch may have been confirmed meanwhile
+    (void)track(key, first_sequence, now_us);  // confirming an earlier batch may have erased the entry
     oldest_.at(key).rejection = {first_sequence, error, max_in_flight};
   }
   const auto found = oldest_.find(key);

@@ -1,14 +1,14 @@
 // UnconfirmedBatches tracks the idempotent batches on one connection that are not known to have been appended.
 //
-// A log accepts any sequence number from an unknown producer (KIP-360). With two batches in flight, it could therefore
-// append the second after rejecting the first, for example because this node was not yet the leader. The first would
-// then be permanently out of order, and librdkafka reports such a batch as delivered. Both arrive on the same
-// connection, so the connection remembers the first, and the log accepts the second only if it already has state for
-// the producer.
+// A log accepts any sequence number from an unknown producer (KIP-360). With two batches in flight, the log could
+// therefore append the second batch after the first was rejected, for example because this node was not yet the leader.
+// Every retry of the first batch would then be out of order, and librdkafka reports such a batch as delivered, so its
+// records would be lost silently. Both batches arrive on the same connection, so the connection remembers the first
+// batch, and the second is appended only if the log already has state for the producer.
 //
-// The second batch must also not get OUT_OF_ORDER_SEQUENCE_NUMBER if the producer will retry the first: librdkafka
-// would bump its epoch and resend all unacknowledged batches, including those already in the log. It gets the first
-// batch's error instead.
+// The second batch must also not get OUT_OF_ORDER_SEQUENCE_NUMBER if the producer will retry the first batch:
+// librdkafka would bump the producer epoch and resend all unacknowledged batches, duplicating those already in the log.
+// The second batch gets the first batch's error instead.
 //
 // Owned by a ClientConnection, on its shard.
 #pragma once
@@ -35,6 +35,7 @@ class UnconfirmedBatches {
     }
     return first_sequence > first.sequence;
   }
+  // The estimated memory use.
   [[nodiscard]] size_t size_bytes() const { return oldest_.size() * 80; }
   // Records the result of a batch and returns the error code for its response.
   [[nodiscard]] protocol::ErrorCode complete(Key key, int32_t first_sequence, protocol::ErrorCode error,
@@ -42,14 +43,15 @@ class UnconfirmedBatches {
 
  private:
   static constexpr size_t max_keys = 10'000;
-  // Longer than client request timeouts. After this time, the batch may have been retried on another leader.
+  // How long an unconfirmed batch is tracked. This is longer than client request timeouts; after this time, the batch
+  // may have been retried on another leader.
   static constexpr int64_t retention_us = 60'000'000;
 
   // The last batch that got a retriable error.
   struct Rejection {
     int32_t sequence = -1;
     protocol::ErrorCode error = protocol::ErrorCode::none;
-    int8_t in_flight = 0;  // batches that may have been sent before the producer saw the error
+    int8_t in_flight = 0;  // number of later batches that may have been sent before the producer saw the error
   };
   struct OldestBatch {
     int32_t sequence;

@@ -14,7 +14,7 @@ using runtime::task;
 
 namespace {
 
-// The metadata records for one resource's change; empty if the controller will reject it anyway.
+// The metadata records for one resource's config change; empty if the controller will reject the change anyway.
 metadata::MetadataRecords records_of(const protocol::AlterConfigsRequest& request, const metadata::ConfigContext& node,
                                      const metadata::MetadataImage& image) {
   return metadata::alter_configs(request, node, image).records;

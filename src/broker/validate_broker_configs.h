@@ -1,5 +1,5 @@
-// The AlterConfigs validation that only the broker itself can do: its listeners and the files that they require. As in
-// Kafka, tools send a per-broker config change to that broker.
+// The part of AlterConfigs validation that only the affected broker can do: checking its listeners and the files that
+// they require. As in Kafka, tools send a per-broker config change to the affected broker.
 #pragma once
 
 #include <string>
@@ -16,7 +16,7 @@ struct ConfigRejection {
   std::string message;
 };
 
-// Removes the resources that this broker could not apply from `request`, and returns their errors.
+// Removes from `request` each resource whose new config this broker could not apply, and returns an error for each.
 [[nodiscard]] runtime::task<std::vector<ConfigRejection>> validate_broker_configs(
     const RequestContext& context, protocol::AlterConfigsRequest& request);
 [[nodiscard]] runtime::task<std::vector<ConfigRejection>> validate_broker_configs(

@@ -7,7 +7,7 @@
 
 namespace moldau::broker {
 
-// Returns once the markers are committed, or after request.timeout.ms.
+// Returns once the ISR has replicated the markers, or after request.timeout.ms. Errors are reported per partition.
 [[nodiscard]] runtime::task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker,
                                                                              security::Authorized access,
                                                                              protocol::WriteTxnMarkersRequest request);

@@ -7,8 +7,9 @@
 
 namespace moldau::broker {
 
-// Uses shared state instead of cross-shard messages, so that a change wakes a shard only if a fetch is waiting there,
-// and a fetch sent after a produce response cannot arrive before the notification for those records.
+// The watches that have fired since the last read. This is shared state instead of cross-shard messages for two
+// reasons. A partition change wakes the connection's shard only if a fetch is waiting there. And a fetch sent after a
+// produce response cannot overtake the notification for the produced records, and so cannot miss them.
 struct FiredList {
   std::vector<std::shared_ptr<ItemWatch>> watches;
   std::shared_ptr<replicas::FetchWatch> waiter;

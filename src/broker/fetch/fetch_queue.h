@@ -1,8 +1,8 @@
 // FetchQueue tracks the partitions of a fetch or fetch session that need to be read.
 //
-// A partition with no new data for the fetcher is *idle*: it holds a watch, and is not read again until the watch fires
-// or the client includes the partition in a request. The cost of a request is therefore proportional to the number of
-// changed partitions, not to the session size.
+// A partition with no new data for the fetcher is *idle*. It has a watch (a one-shot change notification), and is not
+// read again until the watch fires or the client includes the partition in a request. The cost of a request is
+// therefore proportional to the number of changed partitions, not to the session size.
 //
 // Used on the connection's shard. Watches may fire on any shard. See docs/internals/fetch.md.
 #pragma once
@@ -20,19 +20,21 @@ namespace moldau::broker {
 struct FetchItem;
 struct FiredWatches;
 
-// The watch for one item. It lives as long as the item and is registered with the partition again after it fires.
+// Notifies the FetchQueue when a FetchItem's partition changes. The watch is reused for the item's lifetime, and must
+// be registered with the partition again after each notification.
 class ItemWatch final : public replicas::PartitionWatch, public std::enable_shared_from_this<ItemWatch> {
  public:
   ItemWatch(std::shared_ptr<FiredWatches> fired, FetchItem& item) : fired_(std::move(fired)), item_(item) {}
 
-  // Returns true if the watch was not armed, in which case the caller must register it with the partition.
+  // Arms the watch. Returns true if it was not already armed, in which case the caller must register it with the
+  // partition.
   [[nodiscard]] bool arm() { return !is_armed_.exchange(true); }
   void fire() override;
 
  private:
   friend class FetchQueue;
   std::shared_ptr<FiredWatches> fired_;
-  FetchItem& item_;  // valid until the watch is abandoned
+  FetchItem& item_;  // valid until the watch is canceled
   std::atomic<bool> is_armed_{false};
 };
 
@@ -55,7 +57,7 @@ struct FetchItem {
   int32_t max_bytes = 0;
   int64_t log_start_offset = -1;  // sent by followers; -1 for consumers
 
-  // The values in the last response; -1 makes the next response include the partition.
+  // The offsets sent in the last response; -1 makes the next response include the partition.
   int64_t sent_high_watermark = -1;
   int64_t sent_log_start_offset = -1;
 
@@ -66,7 +68,9 @@ struct FetchItem {
     int64_t log_start_offset = -1;
   };
   Offsets last_offsets;
-  int64_t idle_offset = -1;  // the fetch offset at which a consumer is caught up until the watch fires; -1 if unknown
+  // The fetch offset at which a consumer would be caught up, as of the last read. Valid until the watch fires; -1 if
+  // unknown.
+  int64_t idle_offset = -1;
   std::shared_ptr<ItemWatch> watch;
   uint64_t rank = 0;  // position in the read order
   bool is_idle = false;
@@ -82,17 +86,18 @@ class FetchQueue {
 
   // Queues the item for reading. Its address must remain stable while it is queued.
   void add(FetchItem& item);
-  // Moves the item to the end of the read order, starting with the next unread() call.
+  // Moves the item to the end of the read order, starting with the next items_to_read() call.
   void move_to_end(FetchItem& item) { item.rank = ++last_rank_; }
-  // Removes the idle items, once a response has covered them.
+  // Removes the idle items from the queue. Call this after building the response, which may need to include them.
   void remove_idle();
 
-  // Queues the items whose watches have fired, and returns the non-idle items in order. If `watches` is set, each has a
-  // watch for the reader to arm.
+  // Queues the items whose watches have fired, and returns the non-idle items in read order. If `create_watches` is
+  // set, each returned item has a watch, which the caller arms when reading the partition.
   [[nodiscard]] std::vector<FetchItem*> unread(bool watches);
   // All queued items in read order, including those that have become idle.
   [[nodiscard]] const std::vector<FetchItem*>& items() const { return items_; }
-  // Fires `waiter` when any watch fires, or immediately if one has fired since the last unread() call.
+  // Fires `waiter` when any item's watch fires, or immediately if a watch has fired since the last items_to_read()
+  // call.
   void notify(std::shared_ptr<replicas::FetchWatch> waiter);
 
  private:

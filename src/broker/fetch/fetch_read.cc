@@ -14,7 +14,7 @@ namespace {
 constexpr int16_t first_fetch_read_version_by_id = 13;
 constexpr int16_t first_version_from_followers = 11;
 
-// The bytes that the partitions of one shard may still return.
+// The remaining limits of one fetch response for the partitions on one shard.
 struct Budget {
   uint64_t bytes = 0;
   size_t files = 0;                  // files that the response may still open
@@ -31,9 +31,9 @@ struct FetchCall {
   const FetchOptions* options = nullptr;
   const metadata::MetadataImage* image = nullptr;
 
-  // Followers fetch from the leader, and their fetches confirm its leadership. While there is no leader, replicas
-  // recover missing records from each other (replicas/unclean_shutdown.h). Consumers may fetch from any replica
-  // (KIP-392).
+  // The leader always accepts follower fetches, because they confirm its leadership. While a partition has no leader,
+  // any replica accepts them, so that replicas can recover missing records from each other
+  // (replicas/unclean_shutdown.h). Consumers may fetch from any replica (KIP-392).
   [[nodiscard]] bool accepts(const Partition& partition) const {
     if (options->follower) return partition.is_leader() || partition.leader_id() == metadata::no_leader;
     return partition.is_leader() ? partition.may_serve_as_leader() : options->version >= first_version_from_followers;
@@ -142,8 +142,9 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   item.is_idle = read.is_idle && call.result->data.preferred_read_replica < 0;
   if (read.size_bytes > 0 && !call.options->follower && call.options->rack.empty())
     item.idle_offset = call.options->read_committed ? read.last_stable_offset : read.high_watermark;
-  // Propagate a new high watermark immediately if consumers fetch from followers (KIP-392). This requires a session:
-  // without one, the last sent value is unknown, and the follower would fetch in a tight loop.
+  // If consumers fetch from followers (KIP-392), send a new high watermark to the follower immediately, so that those
+  // consumers see committed records without delay. This requires a fetch session: without a session, the last high
+  // watermark sent is unknown, so every fetch would complete immediately and the follower would fetch in a tight loop.
   if (call.options->follower && partition.has_follower_readers() && item.sent_high_watermark >= 0)
     call.result->completes_fetch |= read.high_watermark != item.sent_high_watermark;
   call.result->is_throttled = call.options->follower && partition.is_throttled_as_leader();
@@ -154,8 +155,8 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   }
 }
 
-// Each shard reads with the full budget, so enforce the total here, in item order. The first partition with data is
-// always kept, so that an oversized batch cannot stall the consumer (KIP-74).
+// Each shard reads up to the full response size limit, so enforce the limit across shards here, in item order. The
+// first partition with data is always kept, so that an oversized batch cannot stall the consumer (KIP-74).
 void enforce_fetch_budget(std::vector<FetchedPartition>& results, uint64_t budget_bytes,
                           replicas::ReplicationThrottle& throttle) {
   bool has_data = false;

@@ -16,7 +16,7 @@ namespace moldau::broker {
 
 // The result for one partition. Its records are either a file range or `bytes`.
 struct FetchedPartition {
-  protocol::FetchResponse::PartitionData data;  // without records
+  protocol::FetchResponse::PartitionData data;  // the response entry, without its records
   Uuid topic_id;                                // the resolved topic id
   runtime::FilePtr file;
   uint64_t position = 0;
@@ -32,13 +32,13 @@ void reject(FetchedPartition& result, protocol::ErrorCode error);
 struct FetchOptions {
   int16_t version = 0;
   bool read_committed = false;
-  bool is_debugging = false;  // see replicas::debugging_consumer_id
-  int32_t max_bytes = 0;      // for the whole response
+  bool is_debugging = false;  // sent with replicas::debugging_consumer_id
+  int32_t max_bytes = 0;      // size limit for the whole response
   // The broker id and broker epoch, if the fetcher is a follower.
   std::optional<std::pair<int32_t, int64_t>> follower;
   std::string rack;                           // the consumer's client.rack (KIP-392); may be empty
   std::string listener;                       // a preferred read replica must have this listener
-  size_t max_files = SIZE_MAX;                // per shard
+  size_t max_files = SIZE_MAX;                // limit on open segment files, per shard
   MeteredClientPtr metered_client = nullptr;  // the client whose request quota is charged
 };
 
@@ -50,7 +50,7 @@ runtime::task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas&
                                                              security::Gate<protocol::ApiKey::fetch> gate,
                                                              const FetchOptions& options);
 
-// The result that reading an idle item would have.
+// Builds the result for an idle item from its cached offsets, without reading the partition.
 [[nodiscard]] FetchedPartition idle_result(const FetchItem& item, bool read_committed);
 
 }  // namespace moldau::broker

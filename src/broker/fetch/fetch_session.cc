@@ -18,8 +18,9 @@ constexpr int64_t idle_us = 120'000'000;
 constexpr int16_t first_fetch_session_version_by_id = 13;
 
 void update(FetchItem& item, const FetchRequest::FetchPartition& requested) {
-  // A partition normally reappears in a request because its fetch offset advanced. Otherwise the follower has restarted
-  // replication, possibly in a new leader epoch, and discarded earlier responses, so resend the high watermark.
+  // A partition normally reappears in a request because its fetch offset advanced. If the offset is unchanged or the
+  // leader epoch differs, the follower has restarted replication and discarded earlier responses, so resend the high
+  // watermark.
   if (item.current_leader_epoch != requested.current_leader_epoch || item.fetch_offset == requested.fetch_offset)
     item.sent_high_watermark = -1;
   item.current_leader_epoch = requested.current_leader_epoch;
@@ -71,7 +72,7 @@ void forget_partitions(FetchSession& session, const FetchRequest& request) {
       auto node = session.items.extract({topic.topic, topic.topic_id, partition});
       if (node.empty()) continue;
       session.size.shrink(item_bytes(topic.topic));
-      node.mapped().is_idle = true;  // so that all of them leave the queue in one pass
+      node.mapped().is_idle = true;  // so that remove_idle() dequeues all forgotten partitions in one pass
       forgotten.push_back(std::move(node));
     }
   }
@@ -93,7 +94,8 @@ std::vector<FetchItem*> FetchContext::unread(const ReadConditions& conditions, b
   if (before != conditions && !MOLDAU_MUTANT("read-conditions-ignored")) {
     for (FetchItem& item : session->request_items) session->queue.add(item);
     for (auto& [key, item] : session->items) {
-      if (before.follower.has_value() != conditions.follower.has_value()) item.drop_watch();  // wrong watch type
+      // Followers and consumers use different types of watch.
+      if (before.follower.has_value() != conditions.follower.has_value()) item.drop_watch();
       session->queue.add(item);
     }
   }
@@ -182,9 +184,9 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
   return {.is_incremental = true, .session = found->second, .lease = session.lease};
 }
 
-// Evicts a session if the cache is full, following KIP-227: either one that has been idle for two minutes, or one that
-// is at least two minutes old and has lower priority than the new session. Follower sessions outrank consumer sessions,
-// and then larger sessions outrank smaller ones.
+// Evicts a session if the cache is full, following KIP-227. The evicted session must either have been idle for two
+// minutes, or be at least two minutes old and have lower priority than the new session. Follower sessions outrank
+// consumer sessions, and then larger sessions outrank smaller sessions. Returns whether the new session fits.
 bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us) {
   const auto has_room = [&] {
     return sessions_.size() < slots_ && memory_->used_bytes + bytes <= memory_->limit_bytes;

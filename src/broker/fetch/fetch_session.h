@@ -1,9 +1,10 @@
 // Fetch sessions (KIP-227): the node remembers which partitions a client fetches, so that requests and responses
 // contain only changes.
 //
-// Each shard has a cache for its connections. If a session is unknown, the client gets FETCH_SESSION_ID_NOT_FOUND and
-// falls back to a full fetch. This code does not read logs: FetchContext::unread() returns the partitions to read, and
-// FetchContext::include() decides which results go into the response. See docs/internals/fetch.md.
+// Each shard has a session cache for its connections. If a session is unknown, the client gets
+// FETCH_SESSION_ID_NOT_FOUND and falls back to a full fetch. This code does not read logs:
+// FetchContext::items_to_read() returns the partitions to read, and FetchContext::update_and_should_include() decides
+// which results go into the response. See docs/internals/fetch.md.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,8 @@
 
 namespace moldau::broker {
 
-// The inputs to a read other than the item and its partition. When they change, all idle items must be read again.
+// The request-wide inputs that affect the result of a partition read. No watch fires when these inputs change, so all
+// idle items must then be read again.
 struct ReadConditions {
   int16_t version = 0;
   bool read_committed = false;
@@ -53,11 +55,13 @@ struct FetchSession {
   bool privileged = false;  // belongs to a follower
   int64_t created_us = 0;
   int64_t last_used_us = 0;
-  std::shared_ptr<bool> lease = std::make_shared<bool>();  // also held by the in-flight request
+  // Shared with the in-flight request to mark the session as in use.
+  std::shared_ptr<bool> lease = std::make_shared<bool>();
   std::unordered_map<FetchItemKey, FetchItem, FetchItemKey::Hash> items;
-  std::vector<FetchItem> request_items;  // instead of `items` if the id is 0; a partition may be repeated
+  // Used instead of `items` for a sessionless request, which may list a partition more than once.
+  std::vector<FetchItem> request_items;
   FetchQueue queue;
-  ReadConditions conditions;  // as of the last read
+  ReadConditions conditions;  // the conditions of the last read
 };
 
 // The state of one fetch request.
@@ -68,10 +72,11 @@ struct FetchContext {
   std::shared_ptr<bool> lease;  // keeps the session marked as in use
 
   [[nodiscard]] bool is_empty() const { return session->items.empty() && session->request_items.empty(); }
-  // The items to read now, in order. They have watches unless this is their only read.
+  // Returns the items to read now, in order. The items have watches, unless the request is sessionless and cannot wait,
+  // in which case they are never read again.
   [[nodiscard]] std::vector<FetchItem*> unread(const ReadConditions& conditions, bool may_wait) const;
-  // Whether the response must include this partition. Updates the session, so call it exactly once for each queued
-  // item, in order.
+  // Records the offsets sent for the partition in the session, and returns whether the response must include the
+  // partition. Call this exactly once for each queued item, in order.
   [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& data,
                              bool has_records) const;
 };
@@ -83,7 +88,9 @@ class FetchSessionCache {
   FetchSessionCache(size_t slots, uint64_t seed, SessionMemory memory = {})
       : slots_(slots), memory_(std::make_shared<SessionMemory>(memory)), next_random_(seed) {}
 
-  // `caller` is the client's principal.
+  // Creates, continues or closes a session, depending on the request's session epoch. `caller` is the client's
+  // principal. The result's `error` may be FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH or
+  // FETCH_SESSION_TOPIC_ID_ERROR.
   [[nodiscard]] FetchContext open(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
                                   const std::string& caller = {});
 

@@ -125,7 +125,7 @@ TEST(FetchSessions, includes_a_partition_again_after_its_error_clears) {
   EXPECT_TRUE(second.include(*second.unread({}, false)[0], data, false));
 }
 
-// Otherwise the follower's high watermark would stall until the next append.
+// If the leader did not resend the high watermark, the follower's high watermark would stall until the next append.
 TEST(FetchSessions, resends_partition_state_when_a_follower_restarts_replication) {
   for (const int32_t epoch : {0, 1}) {
     SCOPED_TRACE(epoch);
@@ -165,7 +165,8 @@ TEST(FetchSessions, belong_to_the_creating_principal) {
 }
 
 TEST(FetchSessions, stay_within_the_memory_limit) {
-  FetchSessionCache cache(10, 1, {.limit_bytes = 2000, .max_session_bytes = 1650});  // about five and four partitions
+  // Room for about five partitions in total, and four per session.
+  FetchSessionCache cache(10, 1, {.limit_bytes = 2000, .max_session_bytes = 1650});
   EXPECT_EQ(cache.open(fetch(0, 0, {0, 1, 2, 3, 4}), by_name, 0).session->id, 0);
   const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id;
   ASSERT_NE(id, 0);
@@ -177,7 +178,7 @@ TEST(FetchSessions, stay_within_the_memory_limit) {
       << "the closed session's memory was released";
 }
 
-// Opens a session of three partitions, which are all idle. Returns its id and their watches.
+// Opens a session with three idle partitions. Returns the session id and the partitions' watches.
 std::pair<int32_t, std::vector<std::shared_ptr<ItemWatch>>> idle_session(FetchSessionCache& cache) {
   const FetchContext context = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0);
   std::vector<std::shared_ptr<ItemWatch>> watches;

@@ -11,7 +11,7 @@ namespace moldau::broker {
 
 struct SessionMemory {
   size_t limit_bytes = SIZE_MAX;
-  size_t max_session_bytes = SIZE_MAX;  // one request may visit every partition in a session
+  size_t max_session_bytes = SIZE_MAX;  // bounds the cost of a request, which may visit the whole session
   size_t used_bytes = 0;
 
   [[nodiscard]] static SessionMemory of(const runtime::MemoryPlan& plan) {

@@ -8,7 +8,7 @@ namespace moldau::broker {
 
 using protocol::ErrorCode;
 
-static constexpr size_t share_partition_entry_bytes = 128;  // in the list and the map
+static constexpr size_t share_partition_entry_bytes = 128;  // one list node plus one map node
 
 bool ShareSession::add(const TopicIdPartition& partition) {
   if (MOLDAU_MUTANT("share-session-unbounded")) {

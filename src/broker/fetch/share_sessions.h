@@ -35,7 +35,7 @@ class ShareSession {
   int32_t next_epoch = 1;
   SessionSize size;
 
-  // In read order.
+  // The session's partitions, in read order.
   [[nodiscard]] const std::list<TopicIdPartition>& partitions() const { return partitions_; }
   // Returns false if the memory limit would be exceeded.
   [[nodiscard]] bool add(const TopicIdPartition& partition);
@@ -65,8 +65,8 @@ class ShareSessions {
   [[nodiscard]] result<ShareSessionPtr, protocol::ErrorCode> open(const void* connection, const std::string& group,
                                                                   const std::string& member, int32_t epoch);
   [[nodiscard]] bool contains(const void* connection) const { return connections_.contains(connection); }
-  // Removes the sessions of a closed connection. Returns the connection id that its acquisition locks are held under,
-  // or null if it had no session.
+  // Removes the sessions of a closed connection. Returns the connection id under which the sessions' acquisition locks
+  // are held, or null if the connection had no session.
   std::optional<uint64_t> close(const void* connection);
 
  private:

@@ -54,8 +54,8 @@ bool is_validated_locally(const RequestContext& context, const auto& resource) {
          resource.resource_name == std::to_string(context.broker.config.node_id.value());
 }
 
-// A controller cannot validate a broker's log directories, so a request sent directly to it may only uncordon them
-// (KIP-1066).
+// Whether a request sent directly to the controller adds entries to a broker's cordoned.log.dirs. A controller cannot
+// validate a broker's log directories, so such a request may only uncordon directories (KIP-1066).
 bool adds_unvalidated_cordons(const RequestContext& context, const auto& resource) {
   if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded ||
       is_validated_locally(context, resource) || context.broker.controller.is_remote())
@@ -71,7 +71,8 @@ bool adds_unvalidated_cordons(const RequestContext& context, const auto& resourc
   });
 }
 
-// Removes the resources that this node applies or rejects locally from `request`, and adds their results.
+// Handles the resources that this node applies or rejects locally: removes them from `request` and adds their results
+// to `response`.
 template <class Request, class Response>
 void serve_local_configs(const RequestContext& context, Request& request, Response& response) {
   Request local_request;
@@ -145,8 +146,8 @@ std::optional<ConfigResourceKey> find_cordon_change(const RequestContext& contex
   return std::nullopt;
 }
 
-// The controller learns of cordoned directories from the broker heartbeat. Wait for that, so that the change is in
-// effect for the client's next request.
+// Waits until the metadata reflects this broker's new cordoned.log.dirs, so that the change is in effect for the
+// client's next request. The controller learns of cordoned directories only from the next broker heartbeat.
 task<void> await_cordons(const RequestContext& context, std::optional<std::string> before) {
   const replicas::Replicas& replicas = context.broker.replicas;
   const auto is_applied = [&] {

@@ -25,7 +25,8 @@ constexpr size_t name_max_bytes = 255;
 
 using TopicPartition = std::pair<std::string, int32_t>;
 
-// Kafka truncates the directory names of deleted logs, but not of future logs.
+// Whether the future log's directory name would exceed the file name limit. Kafka shortens the directory names of
+// deleted logs, but not of future logs.
 bool is_too_long(const std::string& topic, int32_t partition) {
   return topic.size() + std::to_string(partition).size() + std::string_view("-.-future").size() + 32 > name_max_bytes;
 }

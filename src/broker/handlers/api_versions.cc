@@ -13,7 +13,7 @@ using protocol::ApiVersionsResponse;
 using protocol::ErrorCode;
 using runtime::task;
 
-// `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?`
+// Whether a client software name or version matches `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?` (KIP-511).
 static bool is_valid_software_string(std::string_view text) {
   const auto is_alphanumeric = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -22,15 +22,15 @@ static bool is_valid_software_string(std::string_view text) {
   return std::ranges::all_of(text, [&](char c) { return is_alphanumeric(c) || c == '-' || c == '.'; });
 }
 
-// Whether the client expects a different cluster or node, whose address may have been reassigned to this one
-// (KIP-1242).
+// Whether the client expects a different cluster or node, for example because that node's address has been reassigned
+// to this node (KIP-1242).
 static bool is_misrouted(const protocol::ApiVersionsRequest& request, const Broker& broker) {
   return request.cluster_id &&
          (*request.cluster_id != broker.cluster_id || request.node_id != broker.config.node_id.value());
 }
 
-// These APIs are advertised only if a client metrics subscription exists, because clients that see them request one,
-// and some log the attempt.
+// The telemetry APIs (KIP-714) are advertised only if a client metrics subscription exists. Otherwise clients would
+// request a subscription needlessly, and some clients log each attempt.
 static bool is_telemetry_api(ApiKey key) {
   return key == ApiKey::get_telemetry_subscriptions || key == ApiKey::push_telemetry;
 }

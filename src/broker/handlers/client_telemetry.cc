@@ -24,7 +24,7 @@ static telemetry::Client client_of(const RequestContext& context, const Uuid& in
           .port = context.connection.peer.port};
 }
 
-// Calls `use(telemetry, now_ms)` on the telemetry shard and returns its result.
+// Calls `action(telemetry, now_ms)` on shard 0, which owns the telemetry state, and returns the result.
 template <class Use>
 static auto with_telemetry(Broker& broker, Use use) {
   runtime::Shard& shard = broker.replicas.first_shard().shard;
@@ -52,8 +52,8 @@ static result<telemetry::Report, std::string> read_report(const protocol::PushTe
   return telemetry::decode_otlp(*bytes, telemetry::max_metrics_per_client);
 }
 
-// Runs on the telemetry shard. Decodes one push at a time, because pushes need no authorization and share worker
-// threads with appends.
+// Decodes and stores pushed metrics; runs on shard 0. Only one push is decoded at a time, because any client may push
+// without authorization and could otherwise occupy the worker threads that appends need.
 static task<ErrorCode> store_report(Broker& broker, const telemetry::Client& client,
                                     const protocol::PushTelemetryRequest& request) {
   const runtime::Mutex::Guard lock = co_await broker.decoding_telemetry.lock();

@@ -26,7 +26,7 @@ static constexpr const char* not_enabled =
     "The consumer group protocol is not enabled. Set the feature group.version to 1 and make sure that "
     "group.coordinator.rebalance.protocols contains 'consumer', or set group.protocol=classic in the client.";
 
-// Whether both the group.version feature and this node's config enable the protocol.
+// Whether both the group.version feature and this node's config enable the consumer rebalance protocol.
 static bool is_enabled(const RequestContext& context) {
   return context.image()->feature_level("group.version") >= 1 && context.broker.config.groups.consumer.is_enabled;
 }

@@ -35,7 +35,8 @@ static void hide_colliding_topic(protocol::CreateTopicsResponse::CreatableTopicR
 runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::create_topics> gate) {
   MOLDAU_DECODE(CreateTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
-  // Duplicates stay in the request without authorization, so that the controller rejects them.
+  // Duplicate topic names skip authorization and stay in the request, so that the controller rejects them with
+  // INVALID_REQUEST.
   const DuplicateKeys<std::string> duplicates(request.topics, [](const CreatableTopic& topic) { return topic.name; });
   std::vector<std::pair<std::string, metadata::ApiError>> denied;
   if (!access) {

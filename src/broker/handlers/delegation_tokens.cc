@@ -1,7 +1,7 @@
 // Delegation tokens (KIP-48): time-limited shared secrets that let other processes authenticate as the token owner.
 //
 // As in Kafka, token requests are not allowed from unauthenticated clients or from clients that authenticated with a
-// token. The token itself determines who may renew or expire it.
+// token. Permission to renew or expire a token comes from the principals listed in the token, not from ACLs.
 #include "controller/delegation_tokens.h"
 
 #include <algorithm>
@@ -29,12 +29,14 @@ static std::string principal_string(const security::Principal& principal) {
   return principal_string(principal.type, principal.name);
 }
 
-// All unauthenticated clients share the ANONYMOUS principal.
+// Unauthenticated clients may not manage tokens, because they all share the ANONYMOUS principal. Token-authenticated
+// clients may not either, because they could extend their own access indefinitely.
 static bool allows_token_requests(const security::Principal& principal) {
   return principal != security::Principal{} && !principal.is_token_authenticated;
 }
 
-// Runs the operation on the local controller. Other nodes forward the request here.
+// Runs a token operation on this node's controller. Brokers forward token requests to the active controller before they
+// reach this point.
 template <class Response, class Decide>
 static task<Response> run_token_operation(RequestContext& context, Decide decide) {
   controller::TokenConfig rules = controller::token_config(context.broker.replicas.static_config);

@@ -40,7 +40,8 @@ static task<void> delete_before(Partition& partition, const schedules::Schedule*
   const std::shared_ptr<Partition> keep_alive = partition.shared_from_this();
   const storage::Log& log = partition.log();
   if (!log.config().has_delete_policy)
-    co_return reject(partition_result, ErrorCode::policy_violation);  // as in Kafka, not for compact-only topics
+    // As in Kafka, compact-only topics do not allow DeleteRecords.
+    co_return reject(partition_result, ErrorCode::policy_violation);
   Offset to = offset == -1 ? log.high_watermark() : Offset(offset);
   if (to.value() < 0) co_return reject(partition_result, ErrorCode::offset_out_of_range);
   if (schedule != nullptr && to <= log.high_watermark()) to = std::min(to, schedule->first_needed_offset());

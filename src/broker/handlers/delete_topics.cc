@@ -22,8 +22,9 @@ struct FilteredTopics {
 };
 
 // Removes the topics that the caller may not delete or describe. Duplicate and malformed entries stay, because the
-// controller rejects them for any caller. A name unknown to this broker stays if the caller may delete it. Other
-// unknown topics are removed, because the controller may already know them and would delete them unauthorized.
+// controller rejects them for any caller. A topic name unknown to this broker stays if the caller may delete that name.
+// Other unknown topics are removed: this broker's metadata may be stale, and the controller would then delete them
+// without an authorization check.
 FilteredTopics filter_authorized(std::vector<DeletableTopic>& topics, const TopicsGate& gate,
                                  const metadata::MetadataImage& image) {
   using Key = std::pair<std::optional<std::string>, Uuid>;
@@ -70,7 +71,9 @@ runtime::task<Reply> handle_delete_topics(RequestContext& context, TopicsGate ga
   if (!access) {
     for (std::string& name : request.topic_names) request.topics.emplace_back().name = std::move(name);
     request.topic_names.clear();
-    std::vector<DeletableTopic> no_topics;  // if topic deletion is disabled, every topic gets that error
+    // If topic deletion is disabled, skip authorization, so that the controller rejects every topic with the same
+    // error.
+    std::vector<DeletableTopic> no_topics;
     auto filter_result =
         filter_authorized(context.broker.config.topics.delete_topic_enable ? request.topics : no_topics, gate, *image);
     access = filter_result.filtered.kept;

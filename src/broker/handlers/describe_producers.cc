@@ -115,7 +115,8 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
                        .run = [&describe_all, &partition_result](
                                   Partition& partition) { return describe_all(partition, partition_result); },
                        .reject = [&partition_result](ErrorCode error) { reject(partition_result, error); },
-                       .accepts_any_replica = group.empty() && !request.describes_schedules});  // leader-only state
+                       // Only the leader has share group and schedule state.
+                       .accepts_any_replica = group.empty() && !request.describes_schedules});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

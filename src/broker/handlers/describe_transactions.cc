@@ -76,7 +76,7 @@ struct TransactionListing {
 
   const RequestContext& context;
   Gate<ApiKey::list_transactions> gate;
-  const protocol::ListTransactionsRequest& request;  // with sorted filters
+  const protocol::ListTransactionsRequest& request;  // its filter lists must be sorted
   protocol::ListTransactionsResponse& response;
   const int64_t now_ms = context.broker.replicas.environment.wall_clock_ms();
   protocol::ResponseBudget budget{context.shard.describe_pool};
@@ -91,7 +91,7 @@ struct TransactionListing {
            gate.may<Operation::describe, ResourceType::transactional_id>(entry.transactional_id, false);
   }
 
-  // False if the pattern is invalid.
+  // Removes the transactions whose ids do not match the request's pattern. Returns false if the pattern is invalid.
   task<bool> keep_matching(std::vector<ListedTransaction>& page) const {
     if (!request.transactional_id_pattern || request.transactional_id_pattern->empty()) co_return true;
     auto next = page.begin();

@@ -28,7 +28,7 @@ std::optional<security::Principal> read_principal(const std::optional<Bytes>& by
                              .is_token_authenticated = read->token_authenticated};
 }
 
-// An IPv4 or IPv6 address; null if it is neither.
+// Formats a binary IPv4 or IPv6 address. Returns null for any other length.
 std::optional<std::string> read_host(ByteView address) {
   if (address.size() == 4) {
     const auto part = [&](size_t i) { return std::to_integer<int>(address[i]); };

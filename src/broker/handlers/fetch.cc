@@ -77,12 +77,12 @@ void add_leader_hints(const RequestContext& context, FetchResponse& response) {
                         response, result);
 }
 
-// Attaches the files to the ranges that the writer reserved.
+// Encodes the response and attaches each partition's segment file to the file range reserved for its records.
 Reply make_fetch_reply(const RequestContext& context, const FetchResponse& response,
                        std::vector<FetchedPartition>& results) {
   Reply reply = make_reply(context, response);
   auto result = results.begin();
-  for (Reply::FileRange& range : reply.ranges) {  // none if the response cannot be encoded
+  for (Reply::FileRange& range : reply.ranges) {  // empty if encoding failed
     while (result->file == nullptr) ++result;
     MOLDAU_ASSERT(range.size_bytes == result->size_bytes);
     range.file = std::exchange(result->file, nullptr);
@@ -93,7 +93,7 @@ Reply make_fetch_reply(const RequestContext& context, const FetchResponse& respo
 
 // Most consumers spend most of their time long polling, so minimize the memory that a parked fetch holds.
 void shrink_parked_fetch(RequestContext& context, FetchRequest& request, const FetchContext& fetch) {
-  constexpr size_t watch_bytes = sizeof(ItemWatch) + 48;  // with its control block and the pointers to it
+  constexpr size_t watch_bytes = sizeof(ItemWatch) + 48;  // includes the shared_ptr control block and pointers
   request.topics = decltype(request.topics)();
   request.forgotten_topics_data = decltype(request.forgotten_topics_data)();
   if (context.connection.memory == nullptr) return;
@@ -113,9 +113,10 @@ Reply reject_follower(const RequestContext& context, const FetchContext& fetch) 
   return make_reply(context, make_response(fetch, denied, {}));
 }
 
-// A leader that has lost contact with the controller relies on follower fetches to confirm its leadership, and must
-// reject consumers without them (Partition::may_serve_as_leader). No watch fires for this, so idle partitions are
-// reread periodically, starting well before the broker session expires.
+// Returns a value that changes whenever idle partitions must be read again to revalidate leadership. A leader that has
+// lost contact with the controller relies on follower fetches to confirm its leadership, and must reject consumers once
+// those fetches stop (Partition::may_serve_as_leader). No watch fires in that case, so the value changes periodically
+// while the metadata is stale, starting well before the broker session expires.
 int64_t leadership_check(const RequestContext& context) {
   const int64_t session_us = int64_t{context.broker.config.quorum.broker_session_timeout_ms} * 1000;
   const int64_t now_us = context.shard.shard.now_us();
@@ -144,7 +145,7 @@ task<void> wait_for_change(RequestContext& context, const FetchContext& fetch, i
   co_await watch->wait_until(deadline_us);
   watch->cancel();
   if (!connection.closed()) connection.remove(watch.get());
-  co_await runtime::yield();  // include later appends and commits of this turn in the response
+  co_await runtime::yield();  // let this event loop iteration's other appends and commits reach the response
 }
 
 // The client exceeded its fetch quota. It gets an empty response, and its session stays valid (KIP-219).
@@ -155,9 +156,9 @@ Reply make_throttled_reply(RequestContext& context, int32_t session_id, int64_t 
   return make_reply(context, response);
 }
 
-// Whether a fetch with a replica id really comes from that broker. Without an authorizer, any client can claim to be a
-// follower, and must not bypass quotas that way. Only brokers know their broker epochs, which they send since
-// metadata.version 3.5-IV1 (KIP-903).
+// Whether a fetch with a replica id really comes from that broker. Without an authorizer, any client could claim to be
+// a follower in order to bypass quotas. The broker epoch serves as proof: only brokers know it, and followers include
+// it in fetches since metadata.version 3.5-IV1 (KIP-903).
 bool is_fetch_from_broker(const RequestContext& context, int32_t replica_id, int64_t broker_epoch) {
   constexpr int16_t first_level_with_epochs = 10;
   if (context.connection.listener_name != context.broker.config.network.inter_broker_listener_name) return false;
@@ -199,7 +200,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
                        .max_files = context.shard.max_fetched_files};
   if (is_follower) {
     options.follower = {replica_id, request.replica_state.replica_epoch};
-    ++context.connection.follower_fetches;  // see ReplicaFetcher::interrupt
+    ++context.connection.follower_fetches;  // completes this connection's parked fetch; see ReplicaFetcher::interrupt
     if (const auto earlier = context.connection.waiting_fetch.lock()) earlier->fire();
   } else if (context.broker.config.replication.selects_by_rack) {
     options.rack = request.rack_id;
@@ -234,7 +235,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     total_bytes += partition.size_bytes;
     context.shard.count_fetched({partition.topic_id, partition.data.partition_index}, partition.size_bytes);
   }
-  // If this exceeds the quota, the next request is throttled.
+  // If this response exceeds the fetch quota, the client's next fetch is throttled.
   if (context.metered_client != nullptr)
     context.metered_client->fetch.charge(static_cast<double>(total_bytes), shard.now_us());
   FetchResponse response = make_response(fetch, read, options);

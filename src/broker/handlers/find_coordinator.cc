@@ -17,7 +17,7 @@ using protocol::ErrorCode;
 using security::Operation;
 using security::ResourceType;
 
-// The leader of the partition that this id maps to; -1 if there is none.
+// The leader of the internal topic partition that the coordinator key `id` maps to; -1 if there is none.
 static int32_t leader_for(const metadata::Topic* topic, std::string_view id) {
   if (topic == nullptr || topic->partitions.empty()) return metadata::no_leader;
   const auto count = static_cast<int32_t>(topic->partitions.size());
@@ -64,7 +64,7 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
     return {.error = ErrorCode::cluster_authorization_failed,
             .message = std::string(protocol::error_message(ErrorCode::cluster_authorization_failed))};
   };
-  // An unauthorized request must not create the topic.
+  // An unauthorized request must not auto-create the coordinator's internal topic.
   const auto type = static_cast<CoordinatorKeyType>(request.key_type);
   const std::string_view topic_name = topic_of(type);
   const auto is_allowed = [&](const std::string& key) { return !topic_name.empty() && is_authorized(type, key); };

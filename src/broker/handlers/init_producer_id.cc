@@ -20,7 +20,8 @@ using protocol::InitProducerIdRequest;
 // The checks of a transactional request that do not need the coordinator.
 ErrorCode validate_init_request(const InitProducerIdRequest& request, const metadata::TransactionsConfig& config) {
   if (request.transactional_id->empty()) return ErrorCode::invalid_request;
-  if (request.enable_2pc) return ErrorCode::transactional_id_authorization_failed;  // KIP-939 is not supported
+  // two-phase commit (KIP-939) is not supported.
+  if (request.enable_2pc) return ErrorCode::transactional_id_authorization_failed;
   if (request.keep_prepared_txn) return ErrorCode::unsupported_version;
   if (request.transaction_timeout_ms <= 0 || request.transaction_timeout_ms > config.transaction_max_timeout_ms)
     return ErrorCode::invalid_transaction_timeout;

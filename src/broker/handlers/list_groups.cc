@@ -1,5 +1,5 @@
-// ListGroups: every group that this node coordinates. A list that exceeds the response budget is truncated and returns
-// an error.
+// ListGroups: lists every group that this node coordinates. If the list exceeds the response memory budget, it is
+// truncated and the response has an error code.
 #include "groups/list_groups.h"
 
 #include "broker/api_handlers.h"

@@ -53,9 +53,9 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
     co_return reject(partition_result, fenced);
   const std::shared_ptr<storage::Log> keep_alive = partition.shared_log();
   storage::Log& log = *keep_alive;
-  // KIP-207: a new leader's high watermark may lag the one that clients have already seen. Until it catches up, the
-  // leader can neither return the latest offset, which could go backward, nor report that no record matches a
-  // timestamp.
+  // KIP-207: a new leader's high watermark may be lower than the previous leader's, which clients have already seen.
+  // Until the high watermark catches up, the leader must not return the latest offset, which could go backward, or
+  // report that no record matches a timestamp.
   const bool is_end_known = reader == Reader::follower || partition.knows_high_watermark();
   // A read_committed consumer sees the log only up to the last stable offset.
   const Offset end = reader == Reader::follower                  ? log.log_end_offset()
@@ -73,7 +73,8 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
   const auto found = co_await log.offset_for_timestamp(requested.timestamp);
   if (!found) co_return reject(partition_result, found.error().code);
   const bool is_timestamp_lookup = requested.timestamp >= 0 || requested.timestamp == storage::max_timestamp;
-  // The lookup skips quarantined records, which a repair will soon restore.
+  // A timestamp lookup skips quarantined (corrupted) records, so its result could be too high. Return a retriable error
+  // until the repair has restored those records.
   if (is_timestamp_lookup && (awaited_repair || partition.awaits_repair()))
     co_return reject(partition_result, not_available);
   if (!*found || (is_timestamp_lookup && (*found)->offset >= end)) {

@@ -30,7 +30,7 @@ runtime::task<Reply> handle_offset_commit(RequestContext& context, Gate<ApiKey::
   OffsetCommitResponse response;
   std::vector<OffsetCommitRequest::OffsetCommitRequestTopic> known;
   using Position = std::pair<size_t, size_t>;
-  std::vector<std::vector<Position>> positions;  // position in `response` of each partition in `known`
+  std::vector<std::vector<Position>> positions;  // position in `response` of each partition in `valid_topics`
   for (auto& requested : request.topics) {
     const metadata::Topic* topic = by_id ? image->find_topic(requested.topic_id) : image->find_topic(requested.name);
     auto& topic_response = response.topics.emplace_back();

@@ -48,7 +48,7 @@ void resolve_requested_topics(groups::OffsetFetchGroup& requested, Gate<ApiKey::
   });
 }
 
-// Version 10 and later identify topics by id. Deleted topics have none, so they are dropped when fetching all offsets.
+// Version 10 and later identify topics by id. Deleted topics have no id, so they are omitted when fetching all offsets.
 void set_topic_ids(GroupResponse& group, const metadata::MetadataImage& image) {
   std::erase_if(group.topics, [&](auto& topic) {
     const metadata::Topic* found =

@@ -39,10 +39,11 @@ struct ProduceOptions {
   int64_t deadline_us = INT64_MAX;
   const schedules::Schedules* schedules = nullptr;
   bool internal_allowed = false;  // the admin client may write to internal topics
-  // Set if the transaction must be verified before its first batch.
+  // Non-null if the coordinator must verify the transaction before its first batch is appended to a partition.
+  // Otherwise a late batch could start a hanging transaction (KIP-890).
   coordinators::TransactionVerifier* verifier = nullptr;
   std::string transactional_id{};
-  size_t max_record_errors = 0;  // per partition
+  size_t max_record_errors = 0;  // limit on the record errors reported per partition
 };
 
 void set_produce_error(ProduceResponse::PartitionProduceResponse& partition_response, ErrorCode error) {
@@ -96,9 +97,9 @@ bool has_transactional_batch(const ProduceRequest& request) {
 }
 
 struct ProduceCall {
-  static constexpr bool is_concurrent = true;  // with acks=all each waits for followers
+  static constexpr bool is_concurrent = true;  // with acks=all, each append waits for followers
 
-  security::Authorized access;  // to the topic
+  security::Authorized access;  // topic authorization
   replicas::PartitionKey key;
   const ProduceRequest::PartitionProduceData* data = nullptr;
   ProduceResponse::PartitionProduceResponse* result = nullptr;
@@ -184,7 +185,8 @@ std::optional<ErrorCode> validate_produce_partition(const ResolvedTopic& topic,
   if (options.acks < -1 || options.acks > 1) return ErrorCode::invalid_required_acks;
   if (!protocol::is_internal_topic(topic.topic->name)) return std::nullopt;
   if (!options.internal_allowed) return ErrorCode::invalid_topic_exception;
-  // A coordinator loads whole decompressed records. In the other internal topics, the compaction limits bound their
+  // Reject compressed batches in __share_group_state: a coordinator loads whole decompressed records, so such a batch
+  // could exhaust its memory. The other internal topics are compacted, and the compaction limits bound their record
   // size.
   if (topic.topic->name == protocol::share_group_state_topic && is_compressed(data.records))
     return ErrorCode::unsupported_compression_type;
@@ -212,8 +214,9 @@ Reply no_reply(const ProduceResponse& response) {
   return reply;
 }
 
-// Charges the request size to the client's quota and returns the throttle time. Called before the append, because later
-// requests may overlap this one.
+// Charges the request size to the client's produce quota and returns the throttle time in milliseconds. Called before
+// the append, because later requests on the connection may start before this request finishes and would otherwise
+// escape the throttle.
 int32_t charge_bytes(RequestContext& context) {
   const int64_t throttle_ms =
       context.metered_client->produce.charge(static_cast<double>(context.body.size()), context.shard.shard.now_us());

@@ -1,5 +1,6 @@
 // SaslHandshake and SaslAuthenticate (KIP-43, KIP-152, KIP-368): client authentication. As in Kafka, a non-SASL
-// listener returns ILLEGAL_SASL_STATE but still advertises these APIs, which clients use to infer the broker version.
+// listener returns ILLEGAL_SASL_STATE but still advertises these APIs, because clients infer the broker version from
+// the advertised APIs.
 #include <fmt/format.h>
 
 #include "base/readable.h"
@@ -42,9 +43,9 @@ task<result<security::SaslSession::Progress, std::string>> process_sasl_token(Br
       {RejectionKind::authentication, fmt::format("SASL {} authentication failed: {}", sasl.mechanism(),
                                                   printable(failure.log_message.substr(0, max_reason_bytes)))},
       connection.listener_name, connection.peer.host);
-  // Delay the response to slow down password guessing (KIP-306). The delay starts when the token arrives, so that
-  // timing does not reveal how far authentication got: deriving the keys of an existing delegation token takes
-  // milliseconds.
+  // Delay the response to slow down password guessing (KIP-306). The delay is measured from the arrival of the SASL
+  // message, so that the response time does not reveal how far authentication got. For example, key derivation takes
+  // milliseconds and would show that a delegation token exists.
   const int64_t respond_at_us = now.clock_us + sasl.listener().failed_authentication_delay_ms * 1000;
   runtime::Signal never;
   while (shard.shard.now_us() < respond_at_us) co_await never.wait_until(respond_at_us);

@@ -1,7 +1,8 @@
 // ShareFetch and ShareAcknowledge: share group members acquire and acknowledge records (KIP-932).
 //
-// Both process acknowledgements first. ShareFetch then reads the session's partitions in order until it reaches its
-// limits. If no records are available, the request is parked and retries when its watch fires.
+// Both APIs process acknowledgements first. ShareFetch then reads the session's partitions in order until the request's
+// record or byte limit is reached. If no records are available, the request is parked, and reads again when a partition
+// changes.
 #include <algorithm>
 #include <set>
 
@@ -36,7 +37,7 @@ using security::ResourceType;
 
 namespace {
 
-constexpr int8_t record_limit_mode = 1;  // ShareAcquireMode
+constexpr int8_t record_limit_mode = 1;  // the ShareAcquireMode that makes max_records a strict limit
 
 // The acknowledgements for one partition, and their result.
 struct PartitionAcknowledgements {
@@ -46,7 +47,7 @@ struct PartitionAcknowledgements {
 };
 
 struct AcknowledgeCall {
-  static constexpr bool is_concurrent = true;  // each waits for the share state to be persisted
+  static constexpr bool is_concurrent = true;  // each call waits for the share state to be persisted
   security::Authorized access;
   replicas::PartitionKey key;
   queues::ShareReaders* readers = nullptr;
@@ -139,7 +140,8 @@ void add_empty_reads(const ShareFetchRequest& request, std::vector<SharePartitio
     }
 }
 
-// Reads each partition within the remaining record and byte limits. Returns those with records or an error.
+// Reads each partition within the remaining record and byte limits. Returns only the partitions with records or an
+// error.
 task<std::vector<SharePartitionRead>> read_share_partitions(RequestContext& context,
                                                             const Gate<ApiKey::share_fetch>& gate,
                                                             const ShareFetchRequest& request, const std::string& group,
@@ -225,7 +227,7 @@ result<void, share::ShareError> check_member(const RequestContext& context, cons
   if (!serves_share_groups(context)) return reject(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (group.empty() || member.empty())
     return reject(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
-  // Each acquired range may store a copy of the member id. Clients normally send UUIDs.
+  // Limit the member id's length, because each acquired offset range may store a copy. Clients normally send UUIDs.
   if (member.size() > 255) return reject(ErrorCode::invalid_request, "The member id must not exceed 255 bytes.");
   if (group.size() > max_committing_group_id_bytes) return reject(ErrorCode::invalid_group_id, share_group_id_too_long);
   if (!gate.template may<Operation::read, ResourceType::group>(group))
@@ -293,8 +295,8 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
                             !context.connection.watch->closed();
       auto watch = may_wait ? std::make_shared<FetchWatch>(shard) : nullptr;
       reads = co_await read_share_partitions(context, gate, request, group, session, watch);
-      // The disconnect may have released the member's locks before these records were acquired. The member will never
-      // receive them, so release them too.
+      // If the connection closed during the read, the member's acquisition locks may have been released before these
+      // records were acquired. The member will never receive the records, so release their locks too.
       if (context.connection.watch->closed())
         context.broker.share_readers.connection_closed(session.holder->connection, false);
       if (!may_wait) break;
@@ -345,8 +347,8 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
       with_records.emplace(item.topic_partition, &item.read.batches);
     }
   }
-  // The reply has one placeholder range per partition with file data, in response order. Expand each into the actual
-  // ranges.
+  // The reply has one placeholder range for each partition whose records come from files, in response order. Replace
+  // each placeholder with the partition's actual file ranges.
   Reply reply = make_reply(context, response);
   if (reply.ranges.empty()) co_return reply;
   std::vector<Reply::FileRange> ranges;

@@ -139,7 +139,8 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
       set_error(group, ErrorCode::group_authorization_failed);
       continue;
     }
-    result<groups::ShareGroupTopicMap, ErrorCode> known;  // the only use of the group coordinator
+    // Queried from the group coordinator only if the request lists no topics.
+    result<groups::ShareGroupTopicMap, ErrorCode> known;
     if (!requested.topics)
       known = co_await update_share_topics(context, *access, {.group = requested.group_id, .add = {}, .remove = {}});
     if (!known) {
@@ -228,7 +229,7 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
     std::ranges::sort(added.partitions);
     added.partitions.erase(std::ranges::unique(added.partitions).begin(), added.partitions.end());
   }
-  // This fails if the group has members.
+  // The group coordinator rejects this change if the group has members.
   const auto changed = co_await update_share_topics(context, *access, std::move(change));
   if (!changed) co_return reject(changed.error(), reason_of(changed.error()));
   for (const auto& requested : request.topics) {
@@ -287,7 +288,8 @@ task<Reply> handle_delete_share_group_offsets(RequestContext& context, Gate<ApiK
   for (auto& topic_response : response.responses) {
     const metadata::Topic* topic = image->find_topic(topic_response.topic_id);
     if (topic_response.error_code != ErrorCode::none || topic == nullptr) continue;
-    // Delete all partitions, because an earlier request may have failed partway.
+    // Delete the share state of every partition of the topic, because an earlier request may have failed partway and
+    // left state that the group no longer lists.
     for (const metadata::Partition& partition : topic->partitions) {
       const share::StateResult outcome =
           co_await context.broker.shares.send(share::DeleteState{{request.group_id, topic->id, partition.index}});

@@ -159,7 +159,7 @@ task<Reply> handle_add_offsets_to_txn(RequestContext& context, Gate<ApiKey::add_
     response.error_code = ErrorCode::group_authorization_failed;
     co_return make_reply(context, response);
   }
-  // The producer sends this before FindCoordinator for the group, so __consumer_offsets may not exist yet.
+  // The producer sends AddOffsetsToTxn before FindCoordinator for the group, so __consumer_offsets may not exist yet.
   if (context.image()->find_topic(protocol::offsets_topic) == nullptr)
     co_await create_missing_topics(context.broker, {std::string(protocol::offsets_topic)});
   const int32_t partition =

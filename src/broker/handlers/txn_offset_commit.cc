@@ -17,8 +17,8 @@ using TxnCommitTopic = TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic;
 
 static constexpr int16_t first_txn_offset_commit_version_by_id = 6;  // KIP-1319
 
-// Extracts the partitions that exist and that the caller may read from `requested`, and adds errors for the others to
-// `response`. The caller must add the results for the extracted partitions.
+// Returns the partitions of `requested` that exist and that the caller may read, and adds errors for all other
+// partitions to `response`. Results for the returned partitions must be added later.
 static std::vector<TxnCommitTopic> extract_known_partitions(std::vector<TxnCommitTopic>& requested, bool by_id,
                                                             Gate<ApiKey::txn_offset_commit> gate,
                                                             const metadata::MetadataImage& image,

@@ -20,7 +20,8 @@ runtime::task<Reply> handle_unregister_broker(RequestContext& context, Gate<ApiK
   }
   if (request.broker_id == context.broker.config.node_id.value()) {
     set_error(error_response, protocol::ErrorCode::invalid_request,
-              fmt::format("Broker {} is this node, which is running.", request.broker_id));
+              fmt::format("Cannot unregister broker {}: it is the running node that handles this request.",
+                          request.broker_id));
     co_return make_reply(context, error_response);
   }
   co_return make_reply(context, co_await call_controller(context, *access, request));

@@ -22,8 +22,9 @@ using security::Operation;
 
 namespace {
 
-// Maps to the errors that Apache Kafka's coordinator handles. Any other error permanently stops its marker sender,
-// except UNSUPPORTED_VERSION, which it treats as success, leaving a hanging transaction.
+// Maps an error to one of the codes that Apache Kafka's transaction coordinator handles. Any other code permanently
+// stops that coordinator's marker sender, except UNSUPPORTED_VERSION, which the coordinator treats as success, leaving
+// a hanging transaction.
 ErrorCode to_marker_error(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
@@ -70,7 +71,8 @@ struct MarkerCall {
   void reject(ErrorCode error) const { *result = to_marker_error(error); }
 
  private:
-  // In __consumer_offsets, the group coordinator writes the marker, because it must also complete the pending offsets.
+  // In __consumer_offsets, the group coordinator writes the marker, because it must also commit or abort the
+  // transaction's pending offset commits.
   static task<void> write(const MarkerCall& call, Partition& partition) {
     const ErrorCode error = partition.topic() == protocol::offsets_topic
                                 ? co_await call.broker->groups.end_transaction(partition.index(), call.marker)
@@ -89,8 +91,9 @@ TransactionMarker marker_of(const protocol::WriteTxnMarkersRequest::WritableTxnM
 
 }  // namespace
 
-// Whether any coordinator can have this epoch. A future epoch would fence the real coordinator and leave its
-// transactions hanging. If this node's metadata is merely stale, the coordinator retries.
+// Whether some __transaction_state partition has reached this coordinator epoch. A marker with a higher epoch would
+// fence the real coordinator and leave its transactions hanging. If this node's metadata is merely stale, the
+// coordinator retries the rejected marker.
 static bool is_known_epoch(const metadata::MetadataImage& image, int32_t coordinator_epoch) {
   const metadata::Topic* topic = image.find_topic(protocol::transaction_state_topic);
   return topic == nullptr || std::ranges::any_of(topic->partitions, [=](const metadata::Partition& partition) {
@@ -108,7 +111,8 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
   std::vector<MarkerCall> calls;
   for (size_t i = 0; i < request.markers.size(); ++i) {
     auto& requested = request.markers[i];
-    std::erase_if(requested.topics, [](const auto& topic) { return topic.partition_indexes.empty(); });  // as in Kafka
+    // As in Kafka, topics without partitions are omitted from the response.
+    std::erase_if(requested.topics, [](const auto& topic) { return topic.partition_indexes.empty(); });
     response.markers[i].producer_id = requested.producer_id;
     response.markers[i].topics.resize(requested.topics.size());
     for (size_t j = 0; j < requested.topics.size(); ++j) {
@@ -140,8 +144,8 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
 }
 
 // Merges the response into one entry per producer. After an error, Apache Kafka's coordinator resends a transaction's
-// markers as separate entries in one request. It looks up results by producer id, so with multiple entries it would see
-// only the last and keep waiting for the others.
+// markers as separate entries in one request. The coordinator looks up results by producer id, so it would see only a
+// producer's last entry and keep waiting for the other results.
 static protocol::WriteTxnMarkersResponse by_producer(protocol::WriteTxnMarkersResponse response) {
   protocol::WriteTxnMarkersResponse merged;
   std::map<int64_t, size_t> positions;

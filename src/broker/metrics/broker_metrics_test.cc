@@ -41,7 +41,7 @@ struct MetricsFixture {
   }
 };
 
-TEST(BrokerMetrics, cover_all_replicas_but_kafka_exporter_metrics_only_leaders) {
+TEST(BrokerMetrics, kafka_exporter_metrics_cover_only_leaders_and_native_metrics_all_replicas) {
   const MetricsFixture fixture;
   EXPECT_EQ(fixture.series("moldau_log_size_bytes"), "orders 0 100; orders 1 20; ");
   EXPECT_EQ(fixture.series("moldau_partitions"), "2; ");

@@ -84,7 +84,8 @@ std::vector<int32_t> partitions_of(const Hosts& hosts) {
 
 task<void> collect_groups(const Broker& broker, const runtime::Shard& shard, ShardStats& stats) {
   const auto& hosts = broker.groups.hosts_of(shard);
-  // Each offset produces five samples, which are copied several times during rendering.
+  // Limit the memory used by group metrics. Each committed offset produces five samples, which are copied several times
+  // during rendering.
   size_t remaining_bytes = broker.replicas.environment.memory_limit_bytes() / 8 / broker.shards.size();
   const auto fits = [&](size_t label_bytes, size_t samples) {
     const size_t bytes = samples * (1000 + 4 * label_bytes);
@@ -140,7 +141,8 @@ task<void> measure_age(replicas::Partition& partition, GroupOffset& offset, int6
   if (timestamp_ms >= 0) offset.lag->seconds = static_cast<double>(std::max<int64_t>(now_ms - timestamp_ms, 0)) / 1000;
 }
 
-// This node may coordinate a group without leading its partitions. A follower's log gives a close estimate of the lag.
+// Measures consumer lag on any local replica, because this node may coordinate a group without leading the partitions
+// that the group consumes. A follower's log gives a close estimate of the lag.
 struct LagCall {
   security::Authorized access;
   replicas::PartitionKey key;

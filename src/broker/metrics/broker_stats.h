@@ -1,7 +1,7 @@
 // A snapshot of broker state for one metrics scrape: logs, groups and transactions, as plain values.
 //
-// It is collected on the shards in steps of well under a millisecond, yielding in between. broker_metrics.h converts it
-// to metrics, which is far more expensive but can run on any thread.
+// The snapshot is collected on the shards in steps of well under a millisecond, yielding in between. Converting the
+// snapshot to metrics (broker_metrics.h) is far more expensive, but can run on any thread.
 #pragma once
 
 #include <map>
@@ -47,7 +47,7 @@ struct GroupOffset {
 
 struct TransactionStats {
   std::map<transactions::TransactionState, int> by_state;
-  int64_t oldest_start_ms = INT64_MAX;  // among ongoing transactions
+  int64_t oldest_start_ms = INT64_MAX;  // start time of the oldest ongoing transaction
 };
 
 struct DirectoryStats {
@@ -76,7 +76,7 @@ struct BrokerStats {
 
 inline auto all_logs(const BrokerStats& stats) { return std::views::join(stats.logs); }
 
-// Must be called on shard 0.
+// Collects the snapshot from all shards. Must be called on shard 0.
 [[nodiscard]] runtime::task<BrokerStats> collect_broker_stats(Broker& broker);
 
 }  // namespace moldau::broker

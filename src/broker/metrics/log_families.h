@@ -1,4 +1,4 @@
-// LogFamilies builds metric families from log statistics, with one series per partition or per topic.
+// LogMetricsBuilder builds metric families from log statistics, with one series per partition or per topic.
 #pragma once
 
 #include <algorithm>
