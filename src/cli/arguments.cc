@@ -100,7 +100,7 @@ void Command::set_handler(CommandHandler handler) {
 CommandLine::CommandLine(const Program& program)
     : app_(std::make_unique<CLI::App>(program.description, program.name)), footer_(program.footer) {
   if (!program.version.empty()) app_->set_version_flag("--version", program.version);
-  app_->footer(program.command_footer);  // each command copies it when it is added
+  app_->footer(program.command_footer);  // subcommands inherit the footer that is set at the time they are added
 }
 
 CommandLine::~CommandLine() = default;

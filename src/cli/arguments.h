@@ -1,9 +1,9 @@
 // Declares the grammar of a command line: nested commands with their options, flags and positional arguments.
 //
-// A command declares its arguments, the variables that receive their values, and the function that runs it.
-// CommandLine parses a command line into these variables and returns the function of the chosen command. The
-// variables must live as long as that function, so commands share ownership of them with it. Command and Argument are
-// handles: cheap to copy, and valid as long as their CommandLine.
+// A command declares its arguments, the variables that receive their values, and its handler. CommandLine parses a
+// command line into these variables and returns the handler of the selected command. The variables must live as long as
+// the handler, so handlers capture them by shared_ptr. Command and Argument are handles: cheap to copy, and valid as
+// long as their CommandLine.
 //
 // CLI11 does the parsing. Only arguments.cc and usage_error.cc include it, because it is header-only and adds ten
 // seconds of compile time to each source file that includes it.
@@ -39,7 +39,7 @@ class Argument {
   Argument between(int min, int max);
   Argument one_of(std::vector<std::string> choices);
 
-  // Whether it was set on the command line or in the environment. Valid after parsing.
+  // Whether the argument was set on the command line or in the environment. Valid after parsing.
   [[nodiscard]] bool is_given() const;
 
  private:
@@ -91,8 +91,8 @@ class CommandLine {
 
   [[nodiscard]] Command root() { return {*app_, chosen_}; }
 
-  // Returns the function that runs the chosen command, or a usage error. The function is empty for --help and
-  // --version, which are handled here.
+  // Returns the handler of the selected command, or a usage error. For --help and --version, prints the requested
+  // output and returns an empty handler.
   [[nodiscard]] result<CommandHandler, UsageError> parse(int argc, const char* const* argv);
 
  private:

@@ -1,4 +1,4 @@
-// Parses the command lines of a program with two commands.
+// Tests argument parsing, using a sample program with two commands.
 #include "cli/arguments.h"
 
 #include <gmock/gmock.h>

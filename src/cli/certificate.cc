@@ -26,7 +26,7 @@ struct CertificateCommandOptions {
   std::string directory = "moldau-secure";
 };
 
-// Whether it is usable as a subject alternative name: a hostname, possibly with a wildcard, or an IP address.
+// Whether `text` is usable as a subject alternative name: a hostname, possibly with a wildcard, or an IP address.
 bool is_host(std::string_view text) {
   constexpr std::string_view punctuation = "-._:*";
   return !text.empty() && text.size() <= 253 && std::ranges::all_of(text, [&](char c) {
@@ -47,7 +47,7 @@ ExitCode issue(const Context& context, const CertificateCommandOptions& options)
   for (const std::string& host : options.hosts)
     if (!is_host(host))
       return reject(fmt::format("'{}' is not a hostname or IP address", printable(host)),
-                    "Pass each one separately: --host broker2.example.com --host 10.0.0.2");
+                    "Pass each host separately: --host broker2.example.com --host 10.0.0.2");
   std::error_code error;
   if (!fs::exists(options.directory, error))
     return reject(fmt::format("directory {} does not exist", options.directory),

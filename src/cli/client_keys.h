@@ -7,8 +7,8 @@
 
 namespace moldau::cli {
 
-// Returns a warning for a key that no Kafka 4.4 client defines. Returns null for known keys, even if they have no
-// effect here.
+// Returns a warning for a key that no Kafka 4.4 client defines. Returns nullopt for known keys, even if the `moldau`
+// CLI ignores them.
 [[nodiscard]] std::optional<std::string> check_client_key(std::string_view key);
 
 }  // namespace moldau::cli

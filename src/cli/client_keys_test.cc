@@ -13,7 +13,7 @@ TEST(ClientKeys, detects_misspelled_and_librdkafka_keys) {
   EXPECT_EQ(check_client_key("favourite.colour"), "unknown setting 'favourite.colour'");
 }
 
-TEST(ClientKeys, accepts_keys_that_have_no_effect_here) {
+TEST(ClientKeys, accepts_kafka_client_keys_that_the_cli_ignores) {
   for (const char* key : {"acks", "linger.ms", "security.protocol", "sasl.oauthbearer.scope", "value.serializer"})
     EXPECT_EQ(check_client_key(key), std::nullopt) << key;
 }

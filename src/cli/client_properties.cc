@@ -32,21 +32,21 @@ client_result<ClientProperties> ClientProperties::read(const std::string& path) 
   const auto properties = metadata::parse_properties(contents.str());
   if (!properties)
     return fail(invalid(fmt::format("{}:{}: {}", path, properties.error().line, properties.error().message)));
-  ClientProperties read;
-  read.path_ = path;
+  ClientProperties parsed;
+  parsed.path_ = path;
   for (const metadata::Property& property : *properties) {
-    read.values_.insert_or_assign(property.key, property.value);
+    parsed.values_.insert_or_assign(property.key, property.value);
     if (const auto warning = check_client_key(property.key))
-      read.warnings_.push_back(fmt::format("{}:{}: {}", path, property.line, *warning));
+      parsed.warnings_.push_back(fmt::format("{}:{}: {}", path, property.line, *warning));
   }
-  if (const std::string* name = read.find("security.protocol")) {
+  if (const std::string* name = parsed.find("security.protocol")) {
     const auto protocol = metadata::find_security_protocol(upper_case(*name));
     if (!protocol)
       return fail(invalid(fmt::format(
           "{}: security.protocol: {} is not one of PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", path, *name)));
-    read.protocol_ = *protocol;
+    parsed.protocol_ = *protocol;
   }
-  return read;
+  return parsed;
 }
 
 result<client::Credentials, std::string> ClientProperties::load_credentials() const {

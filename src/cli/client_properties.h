@@ -17,7 +17,7 @@ class ClientProperties {
  public:
   // Uses the PLAINTEXT security protocol.
   ClientProperties() = default;
-  // The error names the file, the line or the key.
+  // Reads and parses the properties file. Errors name the file and, where applicable, the offending line or key.
   [[nodiscard]] static client::client_result<ClientProperties> read(const std::string& path);
 
   // Null if the key is not set.

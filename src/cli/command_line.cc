@@ -74,7 +74,7 @@ int run_command_line(int argc, const char* const* argv) {
   add_storage(app, context);
   add_api_versions(app, context);
 
-  // Strings in the Kafka protocol are limited to 32767 bytes.
+  // Strings in the Kafka protocol are limited to 32767 bytes, so a longer argument could not be encoded in a request.
   constexpr size_t max_argument_bytes = 32'000;
   for (int i = 1; i < argc; ++i)
     if (std::string_view(argv[i]).size() > max_argument_bytes) {
@@ -86,7 +86,7 @@ int run_command_line(int argc, const char* const* argv) {
     print_error(context, handler.error().message, fmt::format("See: {} --help", handler.error().command));
     return static_cast<int>(ExitCode::usage);
   }
-  if (!*handler) return static_cast<int>(ExitCode::ok);  // --help and --version
+  if (!*handler) return static_cast<int>(ExitCode::ok);  // parse() has already handled --help or --version
   if (!bootstrap.is_given()) load_bootstrap_from_config(context);
   const ExitCode exit_code = (*handler)();
   if (std::fflush(stdout) != 0 && exit_code == ExitCode::ok) return static_cast<int>(ExitCode::failed);

@@ -68,7 +68,7 @@ TEST(CommandLine, an_invalid_value_is_explained) {
                "invalid timeout 'soon'\n        Use --timeout 30s, 500ms or 2m\n");
 }
 
-TEST(CommandLine, an_invalid_broker_address_shows_the_right_form) {
+TEST(CommandLine, an_invalid_broker_address_shows_the_expected_format) {
   expect_usage({"topic", "list", "-b", "http://127.0.0.1:9092"},
                "invalid broker address 'http://127.0.0.1:9092': remove http://\n"
                "        Use --bootstrap-server 127.0.0.1:9092\n");
@@ -88,7 +88,7 @@ TEST(CommandLine, reports_a_missing_directory) {
   expect_usage({"log", "verify", "/nowhere/t-0"}, "/nowhere/t-0 does not exist\n");
 }
 
-TEST(CommandLine, with_json_an_error_is_one_line_of_json) {
+TEST(CommandLine, json_flag_prints_errors_as_one_line_of_json) {
   const Outcome outcome = run({"--json", "topic", "create"});
   EXPECT_EQ(outcome.exit_code, 2);
   EXPECT_THAT(outcome.stderr_output, HasSubstr("\"message\":\"topic create: missing argument 'name'\""));

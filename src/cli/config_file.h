@@ -10,7 +10,7 @@
 namespace moldau::cli {
 
 struct ConfigSource {
-  std::string file;                    // server.properties; empty: Moldau's defaults
+  std::string file;                    // path to server.properties; if empty, defaults apply
   std::vector<std::string> overrides;  // KEY=VALUE
   bool strict = false;                 // unknown keys are errors
 };

@@ -86,8 +86,8 @@ bool is_error_terminal() { return ::isatty(STDERR_FILENO) == 1; }
 bool confirm(bool assume_yes, std::string_view prompt) {
   if (assume_yes || ::isatty(STDIN_FILENO) != 1 || !is_error_terminal()) return true;
   fmt::print(stderr, "{} [y/N] ", prompt);
-  // Commands that shut down gracefully block these signals. There is nothing to clean up at the prompt, so let them
-  // terminate the process.
+  // Commands that shut down gracefully block SIGINT and SIGTERM. There is nothing to clean up at the prompt, so unblock
+  // both signals and let them terminate the process.
   sigset_t stop_signals;
   sigset_t before;
   sigemptyset(&stop_signals);

@@ -17,14 +17,14 @@ namespace moldau::cli {
 
 struct Context {
   std::string bootstrap = "127.0.0.1:9092";  // host:port[,host:port]...
-  std::string command_config;                // Kafka client properties file; empty: PLAINTEXT
+  std::string command_config;                // Kafka client properties file; if empty, PLAINTEXT is used
   std::string timeout = "30s";
   std::string client_id = "moldau-cli";
   bool is_json = false;
 };
 
-void print(std::string_view text);             // to standard output, unchanged
-void print_json(const boost::json::value& v);  // on one line
+void print(std::string_view text);             // writes to standard output without escaping
+void print_json(const boost::json::value& v);  // writes one line to standard output
 void print_error(const Context& context, const client::Error& error);
 // Reports an error that was found before any request was sent.
 void print_error(const Context& context, std::string_view message, std::string_view advice);

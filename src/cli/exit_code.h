@@ -12,7 +12,7 @@ enum class ExitCode : int {
   cannot_connect = 3,  // no broker could be reached
   corrupt = 4,         // a `log` command found corruption
   timed_out = 5,       // a request timed out, or --idle ended `consume -n` early
-  unhealthy = 10,      // `doctor` has findings
+  unhealthy = 10,      // `doctor` found problems
   interrupted = 130,   // SIGINT or SIGTERM before the work was done
 };
 

@@ -8,7 +8,7 @@
 
 namespace moldau::cli {
 
-// Returns null if '=' or the name before it is missing. The value may be empty, and may contain '='.
+// Returns nullopt if the '=' is missing or the name is empty. The value may be empty, and may contain '='.
 [[nodiscard]] inline std::optional<std::pair<std::string, std::string>> parse_key_value(std::string_view text) {
   const size_t separator = text.find('=');
   if (separator == std::string_view::npos || separator == 0) return std::nullopt;

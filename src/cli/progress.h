@@ -15,11 +15,12 @@ class Progress {
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  // True at most five times a second. Format the text only then.
+  // Whether the progress line should be updated; true at most five times a second. Check this first to avoid formatting
+  // text that would not be shown.
   [[nodiscard]] bool is_due();
   void show(std::string_view text);
   void clear();                          // call this before writing anything else to the terminal
-  [[nodiscard]] double seconds() const;  // since construction
+  [[nodiscard]] double seconds() const;  // time elapsed since construction
 
  private:
   bool is_active_;

@@ -15,7 +15,7 @@ namespace {
 
 using Parts = std::map<std::string, std::string, std::less<>>;
 
-// name=alice,password="secret"
+// Splits a list such as name=alice,password="secret" into key-value pairs. Returns nullopt if an entry has no '='.
 std::optional<Parts> split_parts(std::string_view text) {
   Parts parts;
   while (!text.empty()) {

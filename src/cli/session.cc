@@ -87,7 +87,7 @@ ExitCode run(const Context& context, const StoppableWork& work, bool handles_sig
   const auto properties = client_properties(context);
   if (!properties) return fail_with(context, properties.error());
   for (const std::string& warning : properties->warnings()) warn(context, warning);
-  set_log_level(LogLevel::error);  // lower levels are of interest only when running a node
+  set_log_level(LogLevel::error);  // less severe messages matter only when running a node
   StopRequest stop;
   runtime::RealOptions real;
   if (handles_signals) {

@@ -19,12 +19,12 @@ struct StopRequest {
   runtime::Signal changed;
 };
 
-// Converts the options in `context`, or returns an error if one is invalid.
+// Builds the client options from `context`. Returns an error if --bootstrap-server or --timeout is invalid.
 [[nodiscard]] client::client_result<client::ClusterOptions> cluster_options(const Context& context);
 
 // Reads the --command-config file.
 [[nodiscard]] client::client_result<ClientProperties> client_properties(const Context& context);
-// Sets `context.bootstrap` from bootstrap.servers in that file, if present.
+// Sets `context.bootstrap` from bootstrap.servers in the --command-config file, if present.
 void load_bootstrap_from_config(Context& context);
 
 using ClusterWork = std::function<task<ExitCode>(client::Cluster&)>;

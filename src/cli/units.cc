@@ -28,7 +28,7 @@ bool take(std::string_view& text, std::string_view token) {
   return true;
 }
 
-// Does the same for a number of exactly `digits` digits.
+// Consumes and returns a number of exactly `digits` digits from the front of `text`.
 std::optional<int> take_digits(std::string_view& text, size_t digits) {
   if (text.size() < digits) return std::nullopt;
   int number = 0;
@@ -174,7 +174,7 @@ std::optional<int64_t> parse_size(std::string_view text) {
   if (unit.size() > 1 || (unit.empty() && is_binary)) return std::nullopt;
   constexpr std::string_view prefixes = "kMGT";
   const size_t power = unit.empty() ? 0 : prefixes.find(unit == "K" ? 'k' : unit.front()) + 1;
-  if (!unit.empty() && power == 0) return std::nullopt;  // npos + 1
+  if (!unit.empty() && power == 0) return std::nullopt;  // unknown prefix: npos + 1 wraps to 0
   for (size_t i = 0; i < power; ++i)
     if (__builtin_mul_overflow(number, is_binary ? 1024 : 1000, &number)) return std::nullopt;
   return number;

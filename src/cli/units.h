@@ -17,10 +17,11 @@ namespace moldau::cli {
 // (UTC); a date; "@1750000000000" or a plain number of more than 10 digits (ms since 1970). Returns ms since 1970.
 [[nodiscard]] std::optional<int64_t> parse_instant_ms(std::string_view text);
 
-// Accepts "1000" (bytes), "50MB" (millions), "50MiB" (binary), and the same with k, G and T.
+// Parses a size into bytes. Accepts "1000" (bytes), "50MB" (decimal) and "50MiB" (binary); the prefixes k, G and T work
+// like M.
 [[nodiscard]] std::optional<int64_t> parse_size(std::string_view text);
 
-// "host:port", "[::1]:9092" or "host" (port 9092).
+// An address, written as "host:port", "[::1]:9092" or "host" (which implies port 9092).
 struct HostPort {
   std::string host;
   uint16_t port = 9092;

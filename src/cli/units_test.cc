@@ -34,7 +34,7 @@ TEST(Units, sizes_have_decimal_or_binary_units) {
     EXPECT_FALSE(parse_size(wrong)) << wrong;
 }
 
-TEST(Units, times_may_have_a_zone) {
+TEST(Units, timestamps_accept_an_optional_time_zone) {
   EXPECT_EQ(parse_instant_ms("1970-01-02"), 86'400'000);
   EXPECT_EQ(parse_instant_ms("2025-06-15T15:06:40Z"), 1'750'000'000'000);
   EXPECT_EQ(parse_instant_ms("2025-06-15 15:06:40.25"), 1'750'000'000'250);
@@ -47,13 +47,13 @@ TEST(Units, times_may_have_a_zone) {
     EXPECT_FALSE(parse_instant_ms(wrong)) << wrong;
 }
 
-TEST(Units, printed_times_parse_to_the_same_time) {
+TEST(Units, formatted_timestamps_round_trip) {
   for (int64_t ms : {0LL, 1LL, 1'750'000'000'123LL, 4'102'444'799'999LL})
     EXPECT_EQ(parse_instant_ms(format_timestamp(ms)), ms);
   EXPECT_EQ(format_timestamp(-1), "-");
 }
 
-TEST(Units, a_host_may_have_a_port) {
+TEST(Units, the_port_of_an_address_is_optional) {
   EXPECT_EQ(parse_host_port("broker")->port, 9092);
   EXPECT_EQ(parse_host_port("broker:1")->port, 1);
   EXPECT_EQ(parse_host_port("[::1]:9093")->host, "::1");

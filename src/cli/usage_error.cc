@@ -17,12 +17,13 @@ const CLI::App& innermost(const CLI::App& app) {
   return *current;
 }
 
-// "moldau topic create"
+// Returns the full command path, such as "moldau topic create".
 std::string path_of(const CLI::App& app) {
   return app.get_parent() == nullptr ? app.get_name() : path_of(*app.get_parent()) + " " + app.get_name();
 }
 
-// "topic create: ", or nothing for the program itself, whose name starts every message anyway.
+// Returns the error message prefix, such as "topic create: ". The prefix is empty for the root command, because every
+// message already starts with the program name.
 std::string prefix_of(const CLI::App& app) {
   if (app.get_parent() == nullptr) return "";
   const std::string path = path_of(app);
@@ -58,7 +59,7 @@ std::string unexpected(const CLI::App& command, const std::vector<std::string>& 
   return fmt::format("{}unexpected argument '{}'", prefix_of(command), arg);
 }
 
-// Rewrites "--count: Value -1 not in range 0.000000 to 17976..." without the limits of a double.
+// Rewrites CLI11's "--count: Value -1 not in range 0.000000 to 17976..." so that it does not print DBL_MAX as a bound.
 std::string out_of_range(const std::string& raw_message) {
   constexpr std::string_view before_value = ": Value ";
   constexpr std::string_view before_range = " not in range ";

@@ -20,7 +20,7 @@ namespace {
 
 struct UserOptions {
   std::string name;
-  std::string mechanism;  // empty: both
+  std::string mechanism;  // empty selects both SCRAM mechanisms
 };
 
 std::vector<sasl::ScramMechanism> mechanisms_of(const UserOptions& options) {
@@ -122,11 +122,11 @@ void add_user(Command app, Context& context) {
         .one_of({"SCRAM-SHA-256", "SCRAM-SHA-512"});
     return command;
   };
-  declare(user.add_command("add", "Add a user, or change its password, which is read from standard input"))
+  declare(user.add_command("add", "Add a user or change a user's password; the password is read from standard input"))
       .set_handler([options, &context] {
         const std::string password = read_password();
         if (password.empty()) {
-          print_error(context, "the password is empty", "Type it, or write it to standard input");
+          print_error(context, "the password is empty", "Enter a password at the prompt, or pipe it to standard input");
           return ExitCode::usage;
         }
         return run_with_cluster(context, [&](client::Cluster& cluster) {

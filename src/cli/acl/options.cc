@@ -67,9 +67,9 @@ std::optional<AclOptionsError> validate_acl_options(const AclOptions& options) {
   if (is_client && (!options.operations.empty() || options.is_deny))
     return AclOptionsError{"--producer and --consumer imply the operations", "Omit the operations and --deny"};
   if (is_client && options.topics.empty())
-    return AclOptionsError{"a producer or consumer needs a topic", "Add --topic NAME"};
+    return AclOptionsError{"--producer and --consumer require a topic", "Add --topic NAME"};
   if (options.is_consumer && options.groups.empty())
-    return AclOptionsError{"a consumer needs a group", "Add --group NAME, or --group '*' for every group"};
+    return AclOptionsError{"--consumer needs a group", "Add --group NAME, or --group '*' for every group"};
   if (options.is_cluster && options.is_prefix)
     return AclOptionsError{"--prefix does not apply to the cluster resource",
                            "Omit --prefix, or use a separate command for the cluster ACLs"};
@@ -107,7 +107,8 @@ result<std::vector<SelectedResource>, AclOptionsError> resources_of(const AclOpt
   return resources;
 }
 
-// Validates on the client because brokers, as in Kafka, accept ACLs for invalid resource names.
+// Rejects resource names that could never match. The CLI checks this itself because brokers, as in Kafka, accept ACLs
+// for invalid resource names.
 std::optional<AclOptionsError> validate_resource_name(const SelectedResource& resource, bool is_prefix) {
   const std::string type = metadata::acl_code_name(metadata::acl_resource_types(), static_cast<int8_t>(resource.type));
   const std::string& name = resource.name;

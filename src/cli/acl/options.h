@@ -24,7 +24,7 @@ struct AclOptions {
   bool is_consumer = false;
 };
 
-// Declares the options shared by both commands.
+// Declares the options shared by `moldau acl add` and `moldau acl remove`.
 void add_acl_options(Command command, AclOptions& options);
 
 // Adds the "User:" prefix to a name without a principal type.
@@ -35,7 +35,8 @@ struct AclOptionsError {
   std::string advice;
 };
 [[nodiscard]] result<std::vector<client::Acl>, AclOptionsError> acls_of(const AclOptions& options);
-// Filters for the ACLs to remove. Without operations, they match all of the principal's ACLs on the resources.
+// Returns the filters that select the ACLs to remove. If no operations were specified, the filters match all of the
+// principal's ACLs on the selected resources.
 [[nodiscard]] result<std::vector<client::AclFilter>, AclOptionsError> filters_of(const AclOptions& options);
 
 }  // namespace moldau::cli

@@ -53,7 +53,8 @@ TEST(AclOptions, rejects_invalid_resource_names) {
   for (const char* good : {"a-b_c.D9", "*"}) EXPECT_THAT(table_for_topic(good), HasSubstr("literal")) << good;
   EXPECT_THAT(table_for_topic(".", true), HasSubstr("prefix"));
   EXPECT_THAT(table_of({.principal = "ann", .operations = {"read"}, .groups = {"a b"}}), HasSubstr("literal"));
-  EXPECT_TRUE(filters_of({.principal = "ann", .topics = {"a b"}})) << "such ACLs can be removed";
+  EXPECT_TRUE(filters_of({.principal = "ann", .topics = {"a b"}}))
+      << "ACLs with invalid resource names must still be removable";
 }
 
 TEST(AclOptions, unspecified_filter_fields_match_anything) {

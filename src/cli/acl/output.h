@@ -10,7 +10,7 @@
 namespace moldau::cli {
 
 [[nodiscard]] boost::json::array acls_json(const std::vector<client::Acl>& acls);
-// Sorted by resource, one line each.
+// Formats one ACL per row, sorted by resource.
 [[nodiscard]] std::string acls_table(std::vector<client::Acl> acls);
 
 }  // namespace moldau::cli

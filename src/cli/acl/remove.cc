@@ -36,8 +36,8 @@ static task<ExitCode> remove_acls(const Context& context, std::vector<client::Ac
 void add_acl_remove(Command acl, Context& context) {
   auto options = std::make_shared<AclOptions>();
   auto assume_yes = std::make_shared<bool>(false);
-  Command command =
-      acl.add_command("remove", "Remove ACLs; without operations, all of a principal's ACLs on a resource");
+  Command command = acl.add_command(
+      "remove", "Remove ACLs; if no operations are given, remove all of the principal's ACLs on the resource");
   add_acl_options(command, *options);
   command.add_flag("-y,--yes", *assume_yes, "Do not ask for confirmation");
   command.set_handler([options, assume_yes, &context] {

@@ -17,7 +17,7 @@ namespace moldau::cli {
 namespace {
 
 struct ClusterConfigOptions {
-  int32_t broker = -1;  // -1: all brokers
+  int32_t broker = -1;  // -1 selects the cluster-wide default configs
   std::vector<std::string> set;
   std::vector<std::string> unset;
   bool with_defaults = false;
@@ -26,7 +26,8 @@ struct ClusterConfigOptions {
   [[nodiscard]] std::optional<int32_t> broker_id() const { return broker < 0 ? std::nullopt : std::optional(broker); }
 };
 
-// Validates on the client because brokers accept any key: Apache Kafka plugins define their own configs.
+// Rejects unknown config names. The CLI checks this itself because brokers accept any name, so that Apache Kafka
+// plugins can define their own configs.
 bool validate_config_names(const Context& context, const std::vector<client::ConfigChange>& changes) {
   for (const client::ConfigChange& change : changes) {
     const bool is_known = metadata::find_node_key(change.name) != nullptr ||

@@ -28,7 +28,8 @@ bool holds_replicas(const Placement& placement, int32_t broker) {
   });
 }
 
-// Repeats if the broker received replicas of new topics in the meantime.
+// Moves all replicas off the broker. Loops because the broker may be assigned replicas of new topics while it is being
+// drained.
 task<ExitCode> move_all_replicas(const Context& context, DrainOptions& options, client::Cluster& cluster,
                                  StopRequest& stop) {
   while (true) {
@@ -128,7 +129,7 @@ void add_cluster_drain(Command cluster, Context& context) {
   command.add_option("--throttle", options->throttle,
                      "Replication throttle per broker in bytes per second, such as 50MB");
   command.add_flag("--unregister", options->should_unregister,
-                   "Then wait until the broker is stopped, and unregister it");
+                   "After draining, wait until the broker is stopped, then unregister it");
   command.add_flag("--dry-run", options->moves.is_dry_run, "Only show the plan");
   command.add_flag("-y,--yes", options->moves.assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {

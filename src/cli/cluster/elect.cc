@@ -18,7 +18,7 @@ namespace moldau::cli {
 namespace {
 
 struct ElectOptions {
-  std::string topic;  // empty: all
+  std::string topic;  // empty selects all topics
   int32_t partition = -1;
   bool is_unclean = false;
   bool assume_yes = false;
@@ -80,8 +80,8 @@ task<ExitCode> elect_preferred(const Context& context, const ElectOptions& optio
   co_return is_complete ? ExitCode::ok : ExitCode::failed;
 }
 
-// Moves the largest replica to the front. An unclean election picks the first live replica, which might otherwise be
-// one with a new, empty disk.
+// Moves the replica with the most data to the front of `replicas`. An unclean leader election picks the first live
+// replica in the assignment, which might otherwise be on a new, empty disk.
 task<std::vector<int32_t>> largest_replica_first(client::Cluster& cluster, const client::TopicPartition& partition,
                                                  std::vector<int32_t> replicas) {
   std::map<int32_t, int64_t> sizes;

@@ -32,9 +32,9 @@ ClusterHealth health_of(const ClusterReport& report) {
       const auto moving = std::ranges::equal_range(report.reassignments, name, {}, &client::Reassignment::partition);
       const size_t adding = moving.empty() ? 0 : moving.front().adding.size();
       ++health.partitions;
-      if (partition.leader_id < 0)
-        health.leaderless.push_back(name);
-      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // the effective min ISR
+      if (partition.leader_id < 0) health.leaderless.push_back(name);
+      // Min ISR is capped at the replica count.
+      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))
         health.under_min_isr.push_back(name);
       if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running)) health.lost.push_back(name);
       if (partition.isr.size() + adding < partition.replicas.size()) health.under_replicated.push_back(name);

@@ -13,7 +13,7 @@
 
 namespace moldau::cli {
 
-// The state collected from the cluster.
+// The cluster state from which health_of() computes the summary.
 struct ClusterReport {
   client::ClusterDescription cluster;
   std::vector<client::TopicMetadata> topics;
@@ -26,10 +26,10 @@ struct ClusterReport {
 struct ClusterHealth {
   std::vector<int32_t> up;
   std::vector<int32_t> fenced;
-  std::vector<int32_t> missing;  // assigned replicas but not registered
+  std::vector<int32_t> missing;  // brokers that are assigned replicas but are not registered
   std::vector<client::TopicPartition> leaderless;
-  std::vector<client::TopicPartition> lost;           // leaderless although all their brokers are up
-  std::vector<client::TopicPartition> under_min_isr;  // acks=all is rejected
+  std::vector<client::TopicPartition> lost;           // leaderless although all replicas' brokers are up
+  std::vector<client::TopicPartition> under_min_isr;  // produce requests with acks=all are rejected
   std::vector<client::TopicPartition> under_replicated;
   size_t partitions = 0;
 

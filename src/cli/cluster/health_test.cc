@@ -91,7 +91,7 @@ TEST(ClusterHealth, distinguishes_fenced_from_unregistered_brokers) {
   EXPECT_THAT(text_of(report), HasSubstr("1 up; fenced: 2; missing: 3\n"));
 }
 
-TEST(ClusterHealth, adding_replica_does_not_count_as_under_replicated) {
+TEST(ClusterHealth, a_replica_being_added_does_not_make_the_partition_under_replicated) {
   ClusterReport report = healthy_cluster();
   report.topics[0].partitions[0].isr = {1, 2};
   report.reassignments = {{.partition = {"t", 0}, .replicas = {1, 2, 3}, .adding = {3}, .removing = {}}};
@@ -99,7 +99,7 @@ TEST(ClusterHealth, adding_replica_does_not_count_as_under_replicated) {
   EXPECT_THAT(text_of(report), HasSubstr("  moving            1 partition"));
 }
 
-TEST(ClusterHealth, a_cluster_without_controller_is_not_healthy) {
+TEST(ClusterHealth, a_cluster_without_an_active_controller_is_not_healthy) {
   ClusterReport report = healthy_cluster();
   report.controller_id.reset();
   EXPECT_THAT(text_of(report), Not(HasSubstr("healthy")));

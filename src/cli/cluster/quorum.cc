@@ -22,7 +22,7 @@ class QuorumProgress {
     if (leader != quorum.voters.end()) leader_ = *leader;
   }
 
-  // In records; null if the leader does not know the replica's log end offset.
+  // Returns the replica's lag in records, or nullopt if the leader does not know the replica's log end offset.
   [[nodiscard]] std::optional<int64_t> lag(const client::QuorumReplica& replica) const {
     if (leader_.log_end_offset < 0 || replica.log_end_offset < 0) return std::nullopt;
     return std::max<int64_t>(0, leader_.log_end_offset - replica.log_end_offset);

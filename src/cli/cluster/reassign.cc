@@ -50,8 +50,9 @@ client::client_result<> require_topics(const Placement& placement, const std::ve
   return {};
 }
 
-// Without --to, any running broker that is not cordoned may receive replicas. With --from, only that broker's replicas
-// move; otherwise all replicas on brokers outside --to do.
+// Converts the options into a PlacementGoal. Without --to, any running broker that is not cordoned may receive
+// replicas. With --from, only that broker's replicas are moved; otherwise, replicas are moved off every broker not
+// listed in --to.
 client::client_result<PlacementGoal> goal_of(const ReassignOptions& options, const Placement& placement,
                                              const std::set<int32_t>& to) {
   MOLDAU_CHECK(require_topics(placement, options.topics));
@@ -86,7 +87,7 @@ task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions&
   co_return co_await execute_moves(context, options.moves, cluster, stop, *placement, std::move(*moves));
 }
 
-using ReplicaSizes = std::map<std::pair<client::TopicPartition, int32_t>, int64_t>;  // by partition and broker
+using ReplicaSizes = std::map<std::pair<client::TopicPartition, int32_t>, int64_t>;  // bytes, by partition and broker
 
 task<ReplicaSizes> sizes_on(client::Cluster& cluster, std::set<int32_t> brokers) {
   ReplicaSizes sizes;
@@ -98,8 +99,8 @@ task<ReplicaSizes> sizes_on(client::Cluster& cluster, std::set<int32_t> brokers)
   co_return sizes;
 }
 
-// Size of the smallest adding replica as a percentage of the largest replica; null if the size of an adding replica is
-// unknown.
+// Estimates reassignment progress: the size of the smallest replica being added, as a percentage of the partition's
+// largest replica. Returns nullopt if the size of a replica being added is unknown.
 std::optional<int64_t> copied_percent(const client::Reassignment& reassignment, const ReplicaSizes& sizes) {
   int64_t largest = 0;
   int64_t smallest_new = INT64_MAX;

@@ -18,7 +18,7 @@ namespace moldau::cli {
 namespace {
 
 constexpr int64_t move_poll_interval_us = 500'000;
-constexpr int max_idle_polls = 20;  // broker metadata may lag the controller when a reassignment completes
+constexpr int max_idle_polls = 20;  // grace period: broker metadata may lag the controller after a reassignment
 
 std::string partition_text(const client::TopicPartition& partition) {
   return fmt::format("{}-{}", partition.topic, partition.partition);
@@ -80,9 +80,9 @@ task<client::client_result<size_t>> count_unfinished(client::Cluster& cluster, c
         std::ranges::binary_search(reassignments, move.partition, {}, &client::Reassignment::partition);
     in_progress += is_reassigning ? 1 : 0;
     const auto topic = std::ranges::lower_bound(topics, move.partition.topic, {}, &client::TopicMetadata::name);
-    if (topic == topics.end() || topic->name != move.partition.topic) continue;  // deleted since
+    if (topic == topics.end() || topic->name != move.partition.topic) continue;  // topic was deleted
     const auto index = static_cast<size_t>(move.partition.partition);
-    if (index >= topic->partitions.size()) continue;  // deleted and recreated
+    if (index >= topic->partitions.size()) continue;  // the topic was recreated with fewer partitions
     unfinished += is_reassigning || topic->partitions[index].replicas != move.to ? 1 : 0;
   }
   co_return unfinished;

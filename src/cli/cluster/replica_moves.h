@@ -23,10 +23,10 @@ struct MoveOptions {
   bool is_dry_run = false;
   bool assume_yes = false;  // do not ask for confirmation
   bool should_wait = false;
-  std::optional<int64_t> bytes_per_second;  // replication throttle; implies waiting, so it can be removed
+  std::optional<int64_t> bytes_per_second;  // replication throttle; implies waiting, to remove the throttle afterward
 };
 
-// Parses --throttle into `options`; an empty string means no throttle. Prints an error and returns false if it is
+// Parses --throttle into `options`; an empty string means no throttle. Prints an error and returns false if the rate is
 // invalid.
 [[nodiscard]] bool parse_throttle(const Context& context, const std::string& text, MoveOptions& options);
 

@@ -43,7 +43,8 @@ class ReplicaPlanner {
     }
   }
 
-  // Returns the replica list with retained replicas in position and `vacant` in each slot to be filled.
+  // Returns the replica list with retained replicas in their original positions and `vacant_slot` in each position to
+  // be filled.
   [[nodiscard]] Replicas vacate(Replicas replicas) const {
     const size_t factor = goal_.replication_factor.value_or(replicas.size());
     for (int32_t& replica : replicas)
@@ -95,8 +96,8 @@ class ReplicaPlanner {
 
   const PlacementGoal& goal_;
   std::map<int32_t, std::optional<std::string>> racks_;
-  std::map<int32_t, int64_t> replica_counts_;  // replicas by broker
-  std::map<int32_t, int64_t> leader_counts_;   // partitions by preferred leader
+  std::map<int32_t, int64_t> replica_counts_;  // number of replicas on each broker
+  std::map<int32_t, int64_t> leader_counts_;   // number of preferred leaders on each broker
   std::map<std::pair<std::string, int32_t>, int64_t> topic_replica_counts_;
   std::map<std::pair<std::string, int32_t>, int64_t> topic_leader_counts_;
 };

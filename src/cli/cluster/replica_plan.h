@@ -15,15 +15,15 @@ namespace moldau::cli {
 
 struct ReplicaMove {
   client::TopicPartition partition;
-  std::vector<int32_t> from;  // the preferred leader first
+  std::vector<int32_t> from;  // current replicas, preferred leader first
   std::vector<int32_t> to;
 };
 
 struct PlacementGoal {
-  std::optional<std::set<std::string>> topics;  // null: all
-  std::set<int32_t> evicted;                    // brokers that lose their replicas of these topics
-  std::set<int32_t> target_brokers;             // may receive replicas; disjoint from `evicted`
-  std::optional<size_t> replication_factor;     // null: unchanged
+  std::optional<std::set<std::string>> topics;  // nullopt selects all topics
+  std::set<int32_t> evicted;                    // brokers to move these topics' replicas off
+  std::set<int32_t> target_brokers;             // brokers that may receive replicas; none may be evicted
+  std::optional<size_t> replication_factor;     // nullopt keeps the current value
 };
 
 // Drops the replicas that in-progress reassignments are removing, so that planning starts from their target state.

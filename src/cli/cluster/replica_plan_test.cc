@@ -71,7 +71,7 @@ TEST(ReplicaPlan, spreads_single_partition_topics_across_brokers) {
 }
 
 TEST(ReplicaPlan, prefers_racks_without_a_replica) {
-  // Racks: 1 and 4 in "1", 2 and 5 in "2", 3 and 6 in "0".
+  // Brokers 1 and 4 are in rack "1", brokers 2 and 5 in rack "2", and brokers 3 and 6 in rack "0".
   const auto moves =
       plan_moves(brokers(6, 3), {topic("t", {{1, 2, 3}, {1, 2, 6}})}, {.evicted = {3, 6}, .target_brokers = {4, 5}});
   ASSERT_TRUE(moves);

@@ -11,7 +11,8 @@
 
 namespace moldau::cli {
 
-// Values of leader. and follower.replication.throttled.replicas: PARTITION:BROKER,...
+// Values for leader.replication.throttled.replicas and follower.replication.throttled.replicas, in the format
+// PARTITION:BROKER,...
 struct ThrottledReplicas {
   std::string leaders;    // existing replicas, any of which may be the source
   std::string followers;  // replicas being added
@@ -19,7 +20,8 @@ struct ThrottledReplicas {
 
 [[nodiscard]] std::map<std::string, ThrottledReplicas> throttled_replicas(const std::vector<ReplicaMove>& moves);
 
-// Call it before starting the reassignments. Skips fenced brokers, which do not replicate.
+// Sets the throttle configs on the topics and brokers involved in `moves`. Call this before starting the reassignments,
+// or they start unthrottled. Skips fenced brokers, which do not replicate.
 [[nodiscard]] client::task<client::client_result<>> set_throttle(client::Cluster& cluster,
                                                                  client::ClusterDescription description,
                                                                  std::vector<ReplicaMove> moves,

@@ -17,8 +17,8 @@ static task<client::client_result<ClusterReport>> collect_cluster_report(client:
   MOLDAU_CO_TRY(const auto configs, co_await client::describe_topic_configs(cluster, std::move(names), {setting}));
   for (const auto& [topic, entries] : configs)
     if (const auto number = client::config_as_number(entries, setting)) report.min_insync_replicas[topic] = *number;
-  // Brokers forward DescribeQuorum and ListPartitionReassignments to the active controller. Tolerate its absence,
-  // because that is when the report is needed most.
+  // Brokers forward DescribeQuorum and ListPartitionReassignments to the active controller. Produce a report even if
+  // there is no active controller, because that is when operators need it most.
   const auto quorum = co_await client::describe_quorum(cluster);
   if (!quorum && quorum.error().kind != client::Error::Kind::timed_out && !client::should_retry(quorum.error()))
     co_return fail(quorum.error());

@@ -75,13 +75,13 @@ task<ExitCode> consume(const Context& context, const ConsumeOptions& options, Re
   }
   runtime::Shard& shard = runtime::Shard::current();
   int64_t last_record_us = shard.now_us();
-  std::optional<int64_t> deadline_us;  // set while no broker can be reached
+  std::optional<int64_t> deadline_us;  // retry deadline; set while fetches are failing
   bool keep_running = !options.count || *options.count > 0;
   while (keep_running && !stop.is_requested && !fetcher.positions().empty()) {
     const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options.idle_ms.value_or(500)));
     const auto fetched = co_await fetcher.poll(wait_ms);
     if (!fetched) {
-      // The leader may have failed. Retry until it restarts or a new one is elected.
+      // The partition leader may have failed. Retry until it restarts or a new leader is elected.
       if (!deadline_us) deadline_us = cluster.retry_deadline_us();
       if (client::should_retry(fetched.error()) && co_await cluster.back_off(*deadline_us)) continue;
       output.report();

@@ -16,9 +16,9 @@ namespace moldau::cli {
 
 struct ConsumeOptions {
   tooling::PartitionList from;
-  std::string group;                // empty: read without a group
-  std::optional<int64_t> offset;    // negative: relative to the end
-  std::optional<int64_t> since_ms;  // Unix time; negative: relative to now
+  std::string group;                // if empty, consume without joining a group
+  std::optional<int64_t> offset;    // if negative, relative to the end offset
+  std::optional<int64_t> since_ms;  // Unix time; if negative, relative to now
   std::optional<int64_t> tail;
   bool from_beginning = false;
   std::optional<int64_t> count;
@@ -28,20 +28,22 @@ struct ConsumeOptions {
   bool is_quiet = false;
 };
 
-// Prints records, and stops the command after `count` of them.
+// Prints records, and tells the caller to stop once --count records have been printed.
 class RecordOutput {
  public:
   RecordOutput(const ConsumeOptions& options, tooling::RecordFormat format, bool show_progress)
       : options_(options), format_(std::move(format)), progress_(show_progress) {}
 
-  // Returns false after the last record: `count` is reached, or the output cannot be written.
+  // Prints one record. Returns false if the caller should stop, because --count has been reached or the output cannot
+  // be written.
   [[nodiscard]] bool put(const client::TopicPartition& partition, const client::FetchedRecord& record);
   // Flushes standard output; call it after each batch of records. Returns false if the output cannot be written.
   [[nodiscard]] bool flush();
-  // Returns `failed` and prints an error if the output could not be written; `ok` if the reader closed the pipe, as
-  // `head` does; `timed_out` if fewer than `count` records arrived.
+  // Returns `failed`, and prints an error, if writing the output failed; `timed_out` if fewer than --count records
+  // arrived; and `ok` otherwise. A closed pipe (as with `| head`) always yields `ok`.
   [[nodiscard]] ExitCode exit_code_at_end(const Context& context) const;
-  // Prints the number of records to standard error if that is a terminal and the records went elsewhere.
+  // Prints the record count to standard error, but only if standard error is a terminal and the records themselves were
+  // not printed to a terminal.
   void report();
 
  private:

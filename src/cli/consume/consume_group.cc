@@ -45,7 +45,8 @@ class GroupReader {
   task<ExitCode> run();
 
  private:
-  // Retries retriable errors once the member has had an assignment; returns any other error.
+  // Consumes until done. Retriable errors are retried once the member has received its first assignment; all other
+  // errors are returned.
   task<client_result<>> read_all();
   task<client_result<>> read_some();
   task<client_result<>> on_assignment();
@@ -180,20 +181,21 @@ task<client_result<>> GroupReader::print(const client::FetchedPartition& fetched
   while (!remaining.empty()) {
     const auto chunk = remaining.first(std::min(remaining.size(), records_per_flush));
     co_await print_off_shard(fetched.partition, chunk);
-    // Do not commit records that did not reach the output.
+    // Do not commit offsets for records that did not reach the output, or the group would skip them.
     if (printed_ == 0) co_return client_result<>{};
     consumer_.mark_processed(fetched.partition, chunk[printed_ - 1].offset + 1);
     remaining = remaining.subspan(printed_);
     last_record_us_ = runtime::Shard::current().now_us();
     if (!keep_running_ || stop_.is_requested) co_return client_result<>{};
   }
-  // Transaction markers may follow the last record.
+  // Advance past any transaction markers after the last record, which would otherwise show up as consumer lag.
   consumer_.mark_processed(fetched.partition, std::min(fetched.next_offset, end));
   if (fetched.error && !client::should_retry(*fetched.error)) co_return fail(Error(*fetched.error));
   co_return client_result<>{};
 }
 
-// Sets `printed_` to the number of records printed and flushed, and `keep_running_` to whether to continue.
+// Prints `records` on a worker thread while this shard keeps heartbeating. Sets `printed_count_` to the number of
+// records printed and flushed, and clears `keep_running_` if consumption should stop.
 task<void> GroupReader::print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records) {
   printed_ = 0;
   is_printing_ = true;

@@ -74,7 +74,7 @@ void add_dead_letter_list(Command dead_letter, Context& context) {
   Command command = dead_letter.add_command("list", "List dead letters and the reason for each");
   command.add_option("topic", options->topic, "The dead-letter topic").required();
   command.add_flag("--all", options->all, "Include dead letters that were already resent");
-  command.add_option("-n,--count", options->count, "Show at most N").non_negative().show_default();
+  command.add_option("-n,--count", options->count, "Show at most N dead letters").non_negative().show_default();
   command.set_handler([options, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list(context, *options, cluster); });
   });

@@ -20,7 +20,7 @@ struct DirectoryMoveOptions {
 };
 
 struct DirectoryMoveStatus {
-  std::string directory;                // of the current log
+  std::string directory;                // log directory that holds the current log
   std::optional<int64_t> records_left;  // future log's lag; null if no move is in progress
 };
 
@@ -45,10 +45,11 @@ task<ExitCode> wait(const Context& context, const DirectoryMoveOptions& options,
     const DirectoryMoveStatus status = directory_move_status(*directories, options);
     if (!status.records_left && status.directory == options.target) co_return ExitCode::ok;
     if (!status.records_left) {
-      print_error(context,
-                  fmt::format("the move of {}-{} was cancelled; the partition is in {}", options.topic,
-                              options.partition, status.directory),
-                  "Another command may have moved it elsewhere. Otherwise the node's log has the reason.");
+      print_error(
+          context,
+          fmt::format("the move of {}-{} was cancelled; the partition is in {}", options.topic, options.partition,
+                      status.directory),
+          "Another command may have moved the partition elsewhere. If not, check the broker's log for the reason.");
       co_return ExitCode::failed;
     }
     if (!context.is_json && is_error_terminal())

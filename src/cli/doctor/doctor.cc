@@ -22,7 +22,8 @@ struct DoctorArgs {
 };
 
 constexpr int64_t default_watch_interval_ms = 60'000;
-// Bounds the duration of a run. A broker that takes longer to respond is reported as a finding.
+// Caps the request timeout so that a doctor run finishes quickly. A broker that takes longer to respond is reported as
+// a finding.
 constexpr int64_t max_doctor_timeout_ms = 5'000;
 
 task<ExitCode> examine_once(const Context& context, const doctor::ExaminationOptions& options, client::Cluster& cluster,

@@ -1,6 +1,6 @@
 // Serves the doctor's findings as Prometheus metrics.
 //
-// Written by the doctor's shard and read by the HTTP server's thread.
+// Thread-safe: updated on the shard that runs the doctor, and read on the HTTP server's thread.
 #pragma once
 
 #include <memory>
@@ -23,7 +23,7 @@ class DoctorMetrics final : public http::MetricsSource {
 
  private:
   std::mutex mutex_;
-  std::vector<MetricFamily> families_;  // empty until the first run completes
+  std::vector<MetricFamily> families_;  // empty until the first doctor run completes
   std::vector<std::string> problems_;
 };
 

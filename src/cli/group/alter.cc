@@ -38,7 +38,7 @@ task<ExitCode> alter_group(const Context& context, const GroupAlterOptions& opti
 
 void add_group_alter(Command group, Context& context) {
   auto options = std::make_shared<GroupAlterOptions>();
-  Command command = group.add_command("alter", "Change a group's settings, even if it does not exist yet");
+  Command command = group.add_command("alter", "Change a group's settings; the group need not exist yet");
   command.add_option("name", options->name, "The group").required();
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");

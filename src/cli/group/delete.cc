@@ -38,7 +38,7 @@ task<ExitCode> remove(const Context& context, const GroupDeleteOptions& options,
 
 void add_group_delete(Command group, Context& context) {
   auto options = std::make_shared<GroupDeleteOptions>();
-  Command command = group.add_command("delete", "Delete groups that have no members, with their offsets");
+  Command command = group.add_command("delete", "Delete empty groups and their committed offsets");
   command.add_option("name", options->names, "Groups to delete").required();
   command.add_flag("-y,--yes", options->assume_yes, "Do not ask for confirmation");
   command.set_handler([options, &context] {

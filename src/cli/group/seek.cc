@@ -98,7 +98,7 @@ void add_group_seek(Command group, Context& context) {
   command.add_option("--to-offset", options->to_offset, "Reset to this offset").non_negative();
   command.add_option("--to-time", options->to_time,
                      "Reset to the first record at or after this time, such as 2026-11-22T16:00:00Z");
-  command.add_option("--back", options->back, "Reset to this long before now, such as 2h or 90s");
+  command.add_option("--back", options->back, "Reset to the current time minus this duration, such as 2h or 90s");
   const Argument shift = command.add_option("--by", options->shift, "Shift the offsets by N, which may be negative");
   command.add_flag("--dry-run", options->is_dry_run, "Show the changes without applying them");
   command.set_handler([options, shift, &context] {

@@ -47,7 +47,7 @@ std::optional<int64_t> check_records(ByteView bytes, int8_t magic, OffsetRange& 
     return std::nullopt;
   }
   if (header.last_offset_delta < 0) {
-    reason = fmt::format("the last offset delta is {}", header.last_offset_delta);
+    reason = fmt::format("invalid last offset delta {}", header.last_offset_delta);
     return std::nullopt;
   }
   protocol::RecordIterator records(bytes, max_decompressed_batch_bytes);

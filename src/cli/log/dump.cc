@@ -29,7 +29,7 @@ struct LogDumpOptions {
   bool with_records = false;
   std::string decoder = "auto";
   int64_t from_offset = 0;
-  int64_t limit = -1;  // batches or entries per file
+  int64_t limit = -1;  // maximum batches or entries per file; -1 for no limit
 };
 
 // Prints each line as text or JSON, and tracks whether any corruption was found.
@@ -40,7 +40,7 @@ class Dump {
     path_ = path;
     if (!is_json_) print(fmt::format("{}\n", path));
   }
-  // `text` and `json` describe the same thing.
+  // Prints `json` in JSON mode and `text` otherwise. Both must describe the same entry.
   void line(const std::string& text, boost::json::object json) {
     if (!is_json_) return print("  " + text + "\n");
     json["file"] = path_;

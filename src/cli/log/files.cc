@@ -46,7 +46,7 @@ std::optional<Number> parse_file_number(std::string_view text) {
 
 // Sets topic and partition from a directory name such as "orders-3".
 void parse_partition_directory(std::string_view directory, LogFile& file) {
-  // "orders-3.0123...cdef-delete" is a partition that will be deleted.
+  // Strip the suffix from deleted, stray and future log directories, such as "orders-3.0123...cdef-delete".
   if (directory.ends_with("-delete") || directory.ends_with("-stray") || directory.ends_with("-future"))
     directory = directory.substr(0, directory.rfind('.'));
   const size_t dash = directory.rfind('-');

@@ -13,7 +13,7 @@ namespace moldau::cli {
 
 struct LogFile {
   enum class Kind : uint8_t {
-    segment,            // .log, and the .checkpoint snapshots of the metadata log: record batches
+    segment,            // record batches: .log files and metadata snapshots (.checkpoint)
     offset_index,       // .index
     time_index,         // .timeindex
     transaction_index,  // .txnindex
@@ -22,12 +22,13 @@ struct LogFile {
   };
   Kind kind = Kind::text;
   std::string path;
-  std::string topic;  // from the directory's name; empty outside a partition
+  std::string topic;  // parsed from the directory name; empty outside a partition directory
   int32_t partition = -1;
-  int64_t base_offset = -1;  // from the file's name
+  int64_t base_offset = -1;  // parsed from the file name
 };
 
-// Derives everything from the path; does not open the file. Returns null if Kafka writes no file of this name.
+// Classifies a file by its path alone, without opening it. Returns nullopt if the name does not match any Kafka log
+// file.
 [[nodiscard]] std::optional<LogFile> log_file_of(const std::string& path);
 
 // Returns the file at `path`, or every known file below the directory `path`, ordered by partition, then by base

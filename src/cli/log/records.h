@@ -11,15 +11,17 @@ namespace moldau::cli {
 
 enum class RecordDecoder : uint8_t { none, metadata, groups, transactions, shares };
 
-// Chooses by the topic's name: __cluster_metadata, __consumer_offsets, __transaction_state, __share_group_state.
+// Returns the decoder for __cluster_metadata, __consumer_offsets, __transaction_state or __share_group_state, and
+// `none` for any other topic.
 [[nodiscard]] RecordDecoder decoder_for(std::string_view topic);
 
-// Returns {"type": ..., "version": ..., "data": {...}} for metadata, {"type": ..., "key": {...}, "value": {...} or
-// null} for coordinators, {"undecoded": reason} if the bytes cannot be decoded, and an empty object for `none`.
+// Decodes a record to JSON. Returns {"type": ..., "version": ..., "data": {...}} for a metadata record, {"type": ...,
+// "key": {...}, "value": {...} or null} for a coordinator record, {"undecoded": reason} if decoding fails, and an empty
+// object for RecordDecoder::none.
 [[nodiscard]] boost::json::object decoded_record(RecordDecoder decoder, const std::optional<ByteView>& key,
                                                  const std::optional<ByteView>& value);
 
-// Does the same for a record of a control batch: {"type": "commit", ...}.
+// Decodes a control record to JSON, such as {"type": "commit", ...}. Returns {"undecoded": reason} if decoding fails.
 [[nodiscard]] boost::json::object decoded_control_record(const std::optional<ByteView>& key,
                                                          const std::optional<ByteView>& value);
 

@@ -1,4 +1,5 @@
-// `moldau log salvage` and `moldau log repair-index`: offline recovery of a corrupt partition.
+// `moldau log salvage` and `moldau log repair-index`: offline recovery of a corrupt partition. Salvaging copies the
+// valid batches to a new directory and skips the corrupt ones.
 #include "storage/salvage/salvage.h"
 
 #include <fmt/format.h>
@@ -136,7 +137,8 @@ std::string absolute_path(const std::string& path) {
   return std::filesystem::absolute(path).lexically_normal().string();
 }
 
-// Runs `work`, a task that stores its exit code in `code`, on a partition's directory.
+// Checks that the partition directory exists, then runs `work`, a task that stores its exit code in its second
+// argument.
 template <class Work>
 ExitCode run_offline(const Context& context, const std::string& directory, Work work) {
   if (std::error_code ignored; !std::filesystem::is_directory(directory, ignored)) {
@@ -144,7 +146,7 @@ ExitCode run_offline(const Context& context, const std::string& directory, Work 
                 "Specify a partition directory, such as moldau-data/TOPIC-0");
     return ExitCode::usage;
   }
-  set_log_level(LogLevel::off);  // the command prints what the storage layer would log
+  set_log_level(LogLevel::off);  // avoids duplicates: the command prints storage errors itself
   ExitCode code = ExitCode::failed;
   const auto environment = runtime::make_real_environment({.is_private = raft::may_hold_secrets});
   environment->run([&] { return work(*environment, code); });
@@ -173,7 +175,8 @@ void add_log_salvage(Command log, Context& context) {
 void add_log_repair_index(Command log, Context& context) {
   auto directory = std::make_shared<std::string>();
   Command command = log.add_command(
-      "repair-index", "Rebuild a partition's indexes that do not match its segments; exit code 4 if there were any");
+      "repair-index",
+      "Rebuild a partition's indexes that do not match its segments; exit code 4 if any problem was found");
   command.add_option("partition", *directory, "The partition's directory").required();
   command.set_handler([directory, &context] {
     return run_offline(context, *directory, [&](runtime::Environment& environment, ExitCode& code) {

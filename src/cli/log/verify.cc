@@ -31,7 +31,8 @@ struct VerifyStats {
   std::vector<Corruption> corruptions;
 };
 
-// Returns the content of the segment's index of this kind, or nothing if `files` does not contain it.
+// Returns the contents of the segment's index file of the given kind. The result is empty if that index is not in
+// `files` or cannot be read.
 Bytes index_of(const std::vector<LogFile>& files, const LogFile& segment, LogFile::Kind kind, size_t entry_bytes) {
   for (const LogFile& file : files) {
     if (file.kind != kind || file.base_offset != segment.base_offset) continue;
@@ -70,7 +71,8 @@ int64_t check_segment_and_indexes(const std::vector<LogFile>& files, const LogFi
   return checked.end_offset >= 0 ? checked.end_offset : previous_end;
 }
 
-// Checks any other file using the decoders in storage/. Returns the error, or an empty string.
+// Checks a transaction index, producer snapshot or checkpoint file using the decoders in storage/. Returns the error,
+// or an empty string if there is none.
 std::string verify_other_file(const LogFile& file, ByteView bytes) {
   if (file.kind == LogFile::Kind::transaction_index)
     return storage::transaction_index_error(bytes, Offset(file.base_offset), Offset(INT64_MAX));
@@ -113,7 +115,8 @@ void verify_directory(const std::vector<LogFile>& files, VerifyStats& stats, Pro
   }
 }
 
-// If `files` is a single index, adds its segment, which is needed to verify it.
+// If `files` consists of a single index, adds the matching segment, because an index can only be verified against its
+// segment.
 std::vector<LogFile> with_segment(std::vector<LogFile> files) {
   if (files.size() != 1 || (files[0].kind != LogFile::Kind::offset_index && files[0].kind != LogFile::Kind::time_index))
     return files;

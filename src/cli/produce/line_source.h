@@ -1,5 +1,5 @@
-// LineSource: reads lines from standard input, or any file descriptor, in its own thread, so that the shard can process
-// responses while it waits for the next line. It reads at most a few chunks ahead.
+// Reads lines from standard input, or any file descriptor, on a dedicated thread, so that the shard can process produce
+// responses while waiting for the next line. Read-ahead is limited to a few chunks.
 #pragma once
 
 #include <memory>
@@ -13,7 +13,8 @@ namespace moldau::cli {
 
 class LineSource {
  public:
-  // Notifies `stop` whenever input arrives. Both must outlive the environment's run().
+  // Signals `stop.changed` whenever input arrives, so that next() can wait for input and for a stop request at the same
+  // time. `stop` must outlive Environment::run(), and `descriptor` must stay open while this object exists.
   LineSource(int descriptor, StopRequest& stop);
   ~LineSource();
 
@@ -28,8 +29,8 @@ class LineSource {
   StopRequest& stop_;
   std::shared_ptr<Shared> shared_;
   std::string buffer_;
-  size_t start_ = 0;    // of the next line
-  size_t scanned_ = 0;  // no newline between start_ and here
+  size_t start_ = 0;    // position of the next line in buffer_
+  size_t scanned_ = 0;  // position at which the search for a newline resumes
   int wake_[2] = {-1, -1};
   std::thread thread_;
 };

@@ -77,7 +77,8 @@ void report(const Context& context, const ProduceOptions& options, const Produce
   }
 }
 
-// Does not warn if the user is not authorized to describe the topic's configs.
+// Warns if a scheduled-delivery header would have no effect on this topic. Skips the check if the user is not
+// authorized to describe the topic's configs.
 task<void> warn_of_ignored_header(const Context& context, const std::string& topic,
                                   std::vector<std::pair<std::string, std::string>> headers, client::Cluster& cluster) {
   std::erase_if(headers, [](const auto& header) { return !doctor::is_delivery_header(header.first); });
@@ -130,7 +131,8 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
       if (!stats.first_error) stats.first_error = queued.error();
       break;
     }
-    // Reading from a file never suspends, so without this yield no response would be processed.
+    // When the input is a file, lines are available without suspending. Yield periodically; otherwise, no produce
+    // responses would be processed.
     if (++stats.sent % 64 == 0) co_await runtime::yield();
     if (progress.is_due())
       progress.show(fmt::format(
@@ -144,7 +146,7 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
   co_return stop.is_requested ? ExitCode::interrupted : ExitCode::ok;
 }
 
-// Returns null after reporting an invalid option.
+// Builds the producer options. Prints an error and returns nullopt if an option is invalid.
 std::optional<client::ProducerOptions> producer_options_of(const Context& context, const ProduceOptions& options) {
   client::ProducerOptions producer;
   if (options.acks == "all" || options.acks == "-1")
@@ -165,7 +167,7 @@ std::optional<client::ProducerOptions> producer_options_of(const Context& contex
   producer.idempotent = producer.acks == -1 && !options.without_idempotence;
   producer.batch_max_bytes = static_cast<size_t>(options.batch_bytes);
   producer.linger_ms = options.linger_ms;
-  // An invalid timeout is reported when the connection is made.
+  // An invalid --timeout is reported later, by cluster_options().
   producer.delivery_timeout_ms = parse_duration_ms(context.timeout).value_or(producer.delivery_timeout_ms);
   producer.allow_auto_create = !options.no_create;
   return producer;
@@ -180,7 +182,7 @@ void add_produce(Command app, Context& context) {
   command.add_option("-K,--key-separator", options->key_separator,
                      "Separator between the key and the value in each line");
   const Argument null_marker =
-      command.add_option("--null", options->null_marker, "Send null for keys and values equal to this");
+      command.add_option("--null", options->null_marker, "Send null for keys and values equal to this string");
   command.add_option("-H,--header", options->headers, "Add the header name=value to each record; may be repeated");
   command
       .add_option("-p,--partition", options->partition,

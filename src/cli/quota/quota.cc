@@ -56,7 +56,7 @@ task<ExitCode> list_quotas(const Context& context, client::Cluster& cluster) {
 
 task<ExitCode> change_quotas(const Context& context, const client::QuotaEntity& entity,
                              std::vector<client::QuotaChange> changes, bool is_dry_run, client::Cluster& cluster) {
-  if (changes.empty()) {  // remove all
+  if (changes.empty()) {  // no keys were specified: remove all of the entity's quotas
     const auto found = co_await client::quotas(cluster);
     if (!found) co_return fail_with(context, found.error());
     if (const auto existing = found->find(entity); existing != found->end())

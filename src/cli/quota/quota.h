@@ -24,9 +24,9 @@ void add_quota_entity(Command command, QuotaEntityOptions& options);
 // Prints an error and returns null if the options conflict or select no entity.
 [[nodiscard]] std::optional<client::QuotaEntity> quota_entity(const Context& context,
                                                               const QuotaEntityOptions& options);
-// "user ann, every client"
+// Formats a quota entity for display, such as "user ann, every client".
 [[nodiscard]] std::string describe_quota_entity(const client::QuotaEntity& entity);
 
-void add_quota(Command app, Context& context);  // the command `moldau quota`
+void add_quota(Command app, Context& context);  // registers `moldau quota`
 
 }  // namespace moldau::cli

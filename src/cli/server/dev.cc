@@ -42,8 +42,8 @@ fs::path dev_base_directory() {
                                                                                            : fs::temp_directory_path();
 }
 
-// A running broker holds the lock, so an unlocked directory was left by a killed one. Returns the file descriptor that
-// holds the lock, or -1 if it cannot be acquired.
+// Locks a dev broker's directory. A running broker holds this lock, so an unlocked directory is a leftover from a
+// broker that was killed. Returns the file descriptor that holds the lock, or -1 if the lock cannot be acquired.
 int lock_dev_directory(const fs::path& directory) {
   const int file = open((directory / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0) return file;
@@ -53,7 +53,7 @@ int lock_dev_directory(const fs::path& directory) {
 
 void remove_stale_directories(const fs::path& base_directory) {
   std::error_code error;
-  // A newer directory may belong to a broker that is about to lock it.
+  // Skip recently modified directories: a broker that is starting up may not have locked its directory yet.
   const auto cutoff = fs::file_time_type::clock::now() - std::chrono::minutes(1);
   for (const fs::directory_entry& entry : fs::directory_iterator(base_directory, error)) {
     if (!entry.path().filename().string().starts_with(dev_directory_prefix)) continue;
@@ -66,14 +66,16 @@ void remove_stale_directories(const fs::path& base_directory) {
 }
 
 // Whether the original parent has already exited and this process was reparented. A process starts in its parent's
-// session and can leave it only by becoming a session leader.
+// session and can leave that session only by becoming a session leader. So if this process is not a session leader and
+// `parent` is in a different session, `parent` is not the original parent.
 bool is_orphaned(pid_t parent) {
   const pid_t session = getsid(0);
   const pid_t parent_session = getsid(parent);
   return parent > 0 && parent_session >= 0 && session != getpid() && session != parent_session;
 }
 
-// Polls from a thread, because PR_SET_PDEATHSIG fires when the parent thread exits, not the parent process.
+// Starts a thread that removes `directory` and exits the process once `parent` has exited. The thread polls, because
+// PR_SET_PDEATHSIG fires when the parent thread exits, not the parent process.
 std::jthread exit_with_parent(fs::path directory, pid_t parent) {
   return std::jthread([directory = std::move(directory), parent](const std::stop_token& stop) {
     std::mutex mutex;
@@ -120,7 +122,8 @@ ExitCode run_dev(const DevOptions& options) {
   }
   set_log_level(LogLevel::error);
   server::RunOptions run;
-  // Start the thread no earlier than this, or it could receive the signals that the node waits for.
+  // Do not start the parent-watching thread any earlier: it must inherit the node's signal mask, or it could receive
+  // the shutdown signals that the node waits for.
   run.on_starting = [directory, parent](server::Node&) -> std::shared_ptr<void> {
     return std::make_shared<std::jthread>(exit_with_parent(directory, parent));
   };

@@ -49,7 +49,7 @@ std::vector<std::string> local_host_names() {
   return hosts;
 }
 
-// Alphanumeric, so that it never needs quoting.
+// Generates a random password. It is alphanumeric, so that it never needs quoting.
 std::string new_password() {
   std::string text = to_base64(sasl::secure_random(24));
   std::erase_if(text, [](char c) { return c == '+' || c == '/' || c == '='; });
@@ -136,8 +136,8 @@ result<SecureNode, std::string> prepare_secure_node(const std::string& directory
                   .ca_certificate = directory / "ca.pem",
                   .user = user};
   if (fs::exists(node.server_properties, error)) return node;
-  // The file is renamed into place last. If it still has this temporary name, the initial setup was interrupted and can
-  // safely be redone.
+  // server.properties is written under a temporary name and renamed as the last step. If the temporary file still
+  // exists, the initial setup was interrupted and can safely be redone.
   const std::string temp_path = node.server_properties + ".new";
   if (fs::exists(directory, error) && !fs::is_empty(directory, error) && !fs::exists(temp_path, error))
     return fail(

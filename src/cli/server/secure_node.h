@@ -15,9 +15,9 @@ struct SecureNode {
   std::string user;
 };
 
-// Creates in `directory` a CA, a certificate for this machine, a user with a random password, and the server and client
-// properties files. `overrides` are KEY=VALUE node settings. A directory that already has a server.properties is left
-// unchanged. The error is a user-facing message.
+// Populates `directory` with a CA, a certificate for this machine, a user with a random password, and the server and
+// client properties files. `overrides` are KEY=VALUE node settings. A directory that already has a server.properties is
+// left unchanged. The error is a user-facing message.
 [[nodiscard]] result<SecureNode, std::string> prepare_secure_node(const std::string& directory,
                                                                   const std::vector<std::string>& overrides);
 

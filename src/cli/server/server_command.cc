@@ -52,8 +52,8 @@ void log_client_instructions(const SecureNode& node, const metadata::ListenerEnd
   log_info("try it: moldau --command-config {} topic list", node.client_properties);
 }
 
-// Whether a PLAINTEXT listener is reachable from other machines, which is likely a mistake without a configuration
-// file.
+// Whether a PLAINTEXT listener is reachable from other machines. For a node started without a configuration file, that
+// is probably a mistake.
 bool exposes_plaintext_listener(const metadata::NetworkConfig& network) {
   return std::ranges::any_of(network.listeners, [](const metadata::ListenerEndpoint& listener) {
     return !is_local_host(listener.host) && listener.protocol == metadata::SecurityProtocol::plaintext;
@@ -97,7 +97,8 @@ int run(Arguments& arguments) {
     log_info("cluster {}, node {}: ready", node.broker().cluster_id, node.broker().config.node_id);
     if (secure) log_client_instructions(*secure, node.broker().advertised_listeners.front());
     notify_service_manager("READY=1\nSTATUS=serving clients");
-    // For tools that wait for another broker's startup log line; see packaging/container/launch.
+    // Lets tools that wait for a different Kafka implementation's startup log line detect readiness; see
+    // packaging/container/launch.
     if (const char* message = std::getenv("MOLDAU_READY_MESSAGE")) log_info("{}", message);
   };
   const auto outcome = server::run_server(std::move(*config), std::move(options));

@@ -39,7 +39,8 @@ std::shared_ptr<void> feed_watchdog(server::Node& node) {
     std::condition_variable_any never;
     std::unique_lock lock(mutex);
     while (!stop.stop_requested()) {
-      // The unit has separate timeouts for startup and shutdown.
+      // During startup and shutdown, send keep-alives without checking the shards: the systemd unit has separate
+      // timeouts for those phases.
       if (node.is_ready())
         node.visit_shards([] { notify_service_manager("WATCHDOG=1"); });
       else

@@ -12,9 +12,12 @@ namespace moldau::cli {
 // `state` is an sd_notify(3) assignment, such as "READY=1".
 void notify_service_manager(std::string_view state);
 
-// Sends watchdog keep-alives three times per WatchdogSec=, each only after every shard has responded. While the node is
-// not ready, also reports the reason as its status. Stops when the returned pointer is released, which must happen
-// before the node is destroyed. Call it only once the environment is running, so that the thread does not receive the
+// Starts a thread that sends systemd three watchdog keep-alives per WatchdogSec= period. Once the node is ready, a
+// keep-alive is sent only after every shard has responded, so that a stuck shard trips the watchdog. While the node is
+// not ready, the thread also reports the reason as the service status.
+//
+// Returns null if no watchdog is configured. Releasing the pointer stops the thread, and must happen before the node is
+// destroyed. Call this function only once the environment is running; otherwise, the thread could receive the shutdown
 // signals that the node waits for.
 [[nodiscard]] std::shared_ptr<void> feed_watchdog(server::Node& node);
 

@@ -1,4 +1,4 @@
-// Runs the HTTP server of a node, which serves its metrics, its health and the console.
+// Runs a node's HTTP server, which serves metrics, health checks and the web console.
 #pragma once
 
 #include <memory>
@@ -8,8 +8,8 @@
 
 namespace moldau::cli {
 
-// Starts the server at moldau.http.listener, which must be set; it stops when the returned pointer is released, which
-// must happen before the node is destroyed. Returns null, after logging the reason, if the port cannot be opened.
+// Starts the HTTP server at moldau.http.listener, which must be set. Releasing the returned pointer stops the server,
+// and must happen before the node is destroyed. Logs the reason and returns null if the port cannot be opened.
 [[nodiscard]] std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfig& config);
 
 }  // namespace moldau::cli

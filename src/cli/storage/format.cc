@@ -27,9 +27,9 @@ struct FormatArguments {
   bool ignore_formatted = false;
 };
 
-using FormatResult = result<std::vector<std::string>, std::string>;  // the directories
+using FormatResult = result<std::vector<std::string>, std::string>;  // the directories that were formatted
 
-// The first already formatted directory; empty if there is none.
+// Returns the first directory that is already formatted, or an empty string if there is none.
 std::string first_formatted_directory(const replicas::DirectorySet& directories) {
   const std::vector<std::string>& to_format = directories.new_directories();
   const auto is_formatted = [&](const replicas::LogDir& directory) {
@@ -76,7 +76,7 @@ ExitCode run_format(const Context& context, const FormatArguments& arguments) {
     print_error(context, storage_format.error(), "");
     return ExitCode::usage;
   }
-  set_log_level(LogLevel::error);  // the command prints what was formatted
+  set_log_level(LogLevel::error);  // avoids duplicates: the command prints its own summary
   const FormatResult formatted = format_storage(config->node, *storage_format, arguments.ignore_formatted);
   if (!formatted) {
     print_error(context, formatted.error(), "");

@@ -63,7 +63,8 @@ ExitCode info(const Context& context, const ConfigSource& source) {
 
 void add_storage_info(Command storage, Context& context) {
   auto source = std::make_shared<ConfigSource>();
-  Command command = storage.add_command("info", "Show which log directories are formatted; exit code 1 if one is not");
+  Command command =
+      storage.add_command("info", "Show which log directories are formatted; exit code 1 if any is unformatted");
   command.add_option("-c,--config", source->file, "Node configuration file").required();
   command.set_handler([source, &context] { return info(context, *source); });
 }

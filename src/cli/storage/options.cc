@@ -50,7 +50,8 @@ bool has_static_quorum(const metadata::LoadedConfig& config) {
   return !metadata::node_list(config.static_config, "controller.quorum.voters").empty();
 }
 
-// The initial voter set, following Kafka's rules (KIP-853). Null means that this node is the only voter.
+// Returns the initial voter set, following Kafka's rules (KIP-853). Returns nullopt if this node is the only voter
+// (--standalone), and an empty set if the quorum is static or the node joins an existing quorum.
 result<std::optional<Voters>, std::string> initial_voters(const StorageOptions& options,
                                                           const metadata::LoadedConfig& config) {
   const bool lists_controllers = !options.initial_controllers.empty();

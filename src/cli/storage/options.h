@@ -12,7 +12,7 @@ namespace moldau::cli {
 
 struct StorageOptions {
   std::string cluster_id;
-  std::string release;                // 4.4 or 4.4-IV2; empty: the default
+  std::string release;                // such as 4.4 or 4.4-IV2; empty selects the default
   std::vector<std::string> features;  // NAME=LEVEL
   bool is_standalone = false;
   bool has_no_initial_controllers = false;

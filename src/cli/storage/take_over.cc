@@ -24,8 +24,8 @@ struct TakeOverOptions {
   bool should_cancel = false;
 };
 
-// Whether the voter set is stored in the metadata log (kraft.version=1, KIP-853). With a static quorum, restarting the
-// lost controllers on new disks is enough.
+// Whether the voter set is stored in the metadata log (kraft.version=1, KIP-853). A static quorum needs no takeover:
+// restarting the lost controllers on new disks is enough.
 bool uses_dynamic_quorum(const std::filesystem::path& log) {
   std::ifstream file(log / raft::quorum_state_file_name, std::ios::binary);
   const auto state = raft::read_quorum_state(std::string(std::istreambuf_iterator<char>(file), {}));
@@ -45,7 +45,7 @@ ExitCode take_over(const Context& context, const TakeOverOptions& options) {
     return reject(fmt::format("no controller metadata log found in {}", directory.string()),
                   "Specify the configuration file of a controller whose disk is intact");
   const auto lock = runtime::real::lock_file((directory / ".lock").string());
-  if (!lock) return reject(fmt::format("a node is using {}", directory.string()), "Stop it first");
+  if (!lock) return reject(fmt::format("a node is using {}", directory.string()), "Stop the node first");
   const std::filesystem::path request = log / raft::sole_voter_file_name;
   const int32_t node = config->node.node_id.value();
   if (options.should_cancel) {
@@ -82,7 +82,8 @@ void add_storage_take_over(Command storage, Context& context) {
                                         "controller the only voter at its next startup");
   command.add_option("-c,--config", options->source.file, "Node configuration file").required();
   command.add_flag("--yes", options->assume_yes, "Do not ask for confirmation");
-  command.add_flag("--cancel", options->should_cancel, "Cancel the takeover, if the node has not been started since");
+  command.add_flag("--cancel", options->should_cancel,
+                   "Cancel a pending takeover; possible only until the node's next startup");
   command.set_handler([options, &context] { return take_over(context, *options); });
 }
 

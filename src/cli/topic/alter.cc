@@ -59,7 +59,7 @@ void add_topic_alter(Command topic, Context& context) {
   command.add_option("-p,--partitions", options->partitions, "New number of partitions, higher than the current one")
       .between(1, 1'000'000);
   command.add_option("--deliver-to", options->target,
-                     "Deliver each record to this topic when it is due, including existing records");
+                     "Target topic that receives each record once the record is due; also applies to existing records");
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");

@@ -23,13 +23,15 @@ struct TopicCreateOptions {
   bool is_dry_run = false;
 };
 
-// Uses the target's partition count, so that each key maps to the same partition in both topics.
+// Creates a schedule topic with the same partition count as its target topic, so that each key maps to the same
+// partition in both topics.
 task<client::client_result<client::CreatedTopic>> create_like_target(client::Cluster& cluster, client::NewTopic topic,
                                                                      std::string target_name) {
   const int64_t deadline_us = cluster.retry_deadline_us();
   auto target = co_await cluster.topic(target_name, false, false);
   while (!target && target.error().code == protocol::ErrorCode::unknown_topic_or_partition) {
-    // Only the controller knows whether the target is missing or this broker's metadata is stale.
+    // Either the target topic does not exist, or this broker's metadata is stale. Only the controller knows which, so
+    // send it a validate-only CreateTopics request, which fails if the target does not exist.
     client::NewTopic probe = topic;
     probe.partitions = 1;
     probe.validate_only = true;
@@ -81,14 +83,15 @@ void add_topic_create(Command topic, Context& context) {
   command.add_option("name", options->name, "The topic's name").required();
   command
       .add_option("-p,--partitions", options->partitions,
-                  "Number of partitions (default: that of --deliver-to, or the broker's num.partitions)")
+                  "Number of partitions (default: same as the --deliver-to topic, or the broker's num.partitions)")
       .between(1, 1'000'000);
   command
       .add_option("-r,--replication-factor", options->replication_factor,
                   "Number of replicas per partition (default: the controller's default.replication.factor)")
       .between(1, 32767);
-  command.add_option("--deliver-to", options->target,
-                     "Create a schedule topic, which delivers each record to this topic when it is due");
+  command.add_option(
+      "--deliver-to", options->target,
+      "Create a schedule topic, which holds each record until it is due and then delivers it to the given topic");
   command.add_option("--set", options->settings, "Topic config, key=value; may be repeated");
   command.add_flag("--if-not-exists", options->if_not_exists, "Succeed if the topic already exists");
   command.add_flag("--dry-run", options->is_dry_run, "Validate the request without creating the topic");

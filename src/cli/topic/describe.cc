@@ -29,7 +29,7 @@ struct PartitionOffsets {
   int64_t end = -1;
 };
 
-// Null if the user is not authorized to describe them.
+// A topic's configs, or nullopt if the user is not authorized to describe them.
 using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
 void show_json(const client::TopicMetadata& topic, const Settings& configs,

@@ -1,5 +1,5 @@
-// Hanging transactions (KIP-664) are open in a partition but unknown to their coordinator, so no marker will ever be
-// written. They pin the last stable offset, which blocks read_committed consumers and compaction.
+// Hanging transactions (KIP-664) are open in a partition but unknown to their coordinator, so no commit or abort marker
+// will ever be written. They pin the last stable offset, which blocks read_committed consumers and compaction.
 #include <fmt/format.h>
 
 #include <algorithm>

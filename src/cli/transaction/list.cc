@@ -41,7 +41,7 @@ static task<ExitCode> list_transactions(const Context& context, bool only_open, 
 void add_transaction_list(Command transaction, Context& context) {
   auto only_open = std::make_shared<bool>(false);
   Command command = transaction.add_command("list", "List transactional ids and the state of their transactions");
-  command.add_flag("--open", *only_open, "Only those with an open transaction");
+  command.add_flag("--open", *only_open, "List only transactional ids with an open transaction");
   command.set_handler([only_open, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return list_transactions(context, *only_open, cluster); });
