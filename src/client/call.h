@@ -1,7 +1,7 @@
 // Type-erased requests and responses for calls to a broker.
 //
-// Type erasure lets one coroutine serve every API. A coroutine per API would make up a third of this library's code
-// size and compile time.
+// Type erasure lets one coroutine serve every API. Instantiating a separate coroutine for each API would account for a
+// third of this library's code size and compile time.
 #pragma once
 
 #include <coroutine>
@@ -48,7 +48,8 @@ struct RawResponse {
   Bytes frame;
   std::shared_ptr<BrokerConnection> connection;
 
-  // The bytes after the response header. Empty, which is never a valid body, if the header is truncated.
+  // Returns the response body, that is, the bytes after the header. If the header is truncated, the result is empty and
+  // therefore fails to decode.
   [[nodiscard]] ByteView body() const;
   // Closes the connection, because its responses can no longer be trusted, and returns the error.
   [[nodiscard]] Error on_decode_error(const protocol::DecodeError& error) const;

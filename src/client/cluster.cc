@@ -44,8 +44,8 @@ task<client_result<RawResponse>> Cluster::exchange_with_any(AnyRequest request, 
   while (true) {
     MOLDAU_CO_TRY(const BrokerPtr broker, co_await any_broker());
     auto raw = co_await broker->exchange(request, extra_timeout_ms, INT16_MAX);
-    // Retry only disconnects, typically of a connection that died while idle. After other errors the request may
-    // already have been executed.
+    // Retry only after a disconnect, which typically means that the connection died while idle. After any other error,
+    // the broker may already have executed the request.
     if (raw || raw.error().kind != Error::Kind::disconnected) co_return raw;
     if (!broker->has_responded()) {  // the listener may require authentication
       const Error diagnosis =
@@ -146,7 +146,8 @@ task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
     }
     if (node.error_code == ErrorCode::none) {
       addresses_[node.node_id] = {node.host, static_cast<uint16_t>(node.port)};
-      // A coordinator that has just crashed is still returned until the controller fences it.
+      // FindCoordinator keeps returning a crashed broker until the controller fences that broker, so retry if the
+      // connection fails.
       auto connected = co_await broker(node.node_id);
       if (connected) coordinators_[key] = node.node_id;
       if (connected || !co_await back_off(deadline_us)) co_return connected;
@@ -226,8 +227,8 @@ void Cluster::cache_topics(const std::vector<TopicMetadata>& topics) {
   for (const TopicMetadata& topic : topics) topics_[topic.name] = std::make_shared<const TopicMetadata>(topic);
 }
 
-// KIP-320: never go back to an older leader epoch. A broker that is isolated from the controller still reports a
-// deposed leader, which lacks the producer's latest batches and would reject the next one with a fatal error.
+// KIP-320: never go back to an older leader epoch. A broker that is isolated from the controller still reports the
+// previous leader. That leader lacks the producer's latest batches, and would reject the next batch with a fatal error.
 TopicPtr Cluster::with_newest_leaders(TopicMetadata topic) {
   TopicPtr& seen = last_seen_[topic.name];
   if (seen && seen->id == topic.id && !topic.id.is_zero() && !MOLDAU_MUTANT("client-returns-to-deposed-leader"))
@@ -260,7 +261,7 @@ task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_c
     const bool may_appear = code == ErrorCode::unknown_topic_or_partition && allow_auto_create;
     const bool is_retriable = code == ErrorCode::none || should_retry(code) || may_appear;
     if (is_retriable && co_await back_off(deadline_us)) continue;
-    // Some partition is still leaderless; the caller can see which.
+    // Retries are exhausted and some partitions are still leaderless. Return the metadata without caching it.
     if (topic) co_return topic;
     co_return fail(server_error(code, fmt::format("topic {}", name)));
   }

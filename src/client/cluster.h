@@ -1,8 +1,8 @@
 // Cluster: a client's view of one cluster: its brokers, the connections to them, and cached topic metadata.
 //
 // Connections are opened on first use and reopened after they close. Topic metadata is fetched on a cache miss and
-// dropped when a caller invalidates it; nothing is refreshed in the background. Use it from one shard only, and call
-// close() before destroying it.
+// dropped when a caller invalidates it; nothing is refreshed in the background. Use a Cluster from one shard only, and
+// call close() before destroying it.
 #pragma once
 
 #include <compare>
@@ -22,7 +22,7 @@ struct ClusterOptions {
   ConnectionOptions connection;
   int64_t retry_timeout_ms = 30'000;  // how long to keep retrying retriable errors
   int64_t retry_backoff_ms = 100;
-  size_t groups_max_bytes = size_t{4} << 30;  // see GroupBudget
+  size_t groups_max_bytes = size_t{4} << 30;  // memory limit for group descriptions; see GroupBudget
 };
 
 struct PartitionMetadata {
@@ -37,7 +37,7 @@ struct TopicMetadata {
   std::string name;
   Uuid id;
   bool is_internal = false;
-  std::vector<PartitionMetadata> partitions;  // by index
+  std::vector<PartitionMetadata> partitions;  // indexed by partition id
 };
 
 // A FindCoordinator key: a group id (the default) or a transactional id.
@@ -53,7 +53,8 @@ struct CoordinatorKey {
 };
 
 using BrokerPtr = std::shared_ptr<BrokerConnection>;
-// Shared, because a topic may have thousands of partitions and callers look it up for each of them.
+// Topic metadata is shared rather than copied, because a topic may have thousands of partitions and callers look up the
+// topic once per partition.
 using TopicPtr = std::shared_ptr<const TopicMetadata>;
 
 class Cluster {
@@ -65,15 +66,16 @@ class Cluster {
   task<client_result<BrokerPtr>> any_broker();
   // A connection to the given broker.
   task<client_result<BrokerPtr>> broker(int32_t node_id);
-  // A connection to the coordinator.
+  // A connection to the group or transaction coordinator for `key`, discovered with FindCoordinator.
   task<client_result<BrokerPtr>> coordinator(CoordinatorKey key);
   task<client_result<BrokerPtr>> group_coordinator(std::string group_id) { return coordinator(std::move(group_id)); }
 
-  // Returns a topic's metadata, fetching it if it is not cached. Waits up to the retry timeout for every partition to
-  // have a leader. `allow_auto_create` asks the broker to create the topic, if auto.create.topics.enable allows it, and
-  // waits for it. Without `wait_for_leaders`, the current metadata is returned and cached even if leaders are missing.
+  // Returns a topic's metadata, from the cache if possible. Waits up to the retry timeout for every partition to have a
+  // leader. With `allow_auto_create`, the broker creates a missing topic if auto.create.topics.enable is set, and the
+  // call waits for the topic to appear. Without `wait_for_leaders`, the current metadata is returned and cached even if
+  // some partitions are leaderless.
   task<client_result<TopicPtr>> topic(std::string name, bool allow_auto_create = false, bool wait_for_leaders = true);
-  // Fetches current metadata for the given topics, or for all topics if null.
+  // Fetches current metadata for the given topics, or for all topics if `topics` is nullopt.
   task<client_result<protocol::MetadataResponse>> metadata(std::optional<std::vector<std::string>> topics);
   // Current metadata for all topics, sorted by name. Partitions may be leaderless.
   task<client_result<std::vector<TopicMetadata>>> all_topics();
@@ -89,8 +91,8 @@ class Cluster {
     return Call<Response>(exchange_with_any(std::move(request), extra_timeout_ms));
   }
 
-  // Sends a request to a coordinator. Rediscovers the coordinator and retries if the connection is lost, or if the
-  // error code that `code_of` extracts from the Response shows that it has moved, is unavailable or is loading. For
+  // Sends a request to a coordinator. `code_of` extracts the error code from the Response. Rediscovers the coordinator
+  // and retries after a disconnect, NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or COORDINATOR_LOAD_IN_PROGRESS. For
   // `extra_timeout_ms`, see BrokerConnection::call.
   template <class Response, class CodeOf>
   Call<Response> call_coordinator(CoordinatorKey key, AnyRequest request, CodeOf code_of,
@@ -134,7 +136,7 @@ class Cluster {
   std::map<int32_t, runtime::Address> addresses_;
   std::map<int32_t, BrokerPtr> brokers_;
   std::map<std::string, TopicPtr> topics_;
-  std::map<std::string, TopicPtr> last_seen_;  // includes invalidated topics
+  std::map<std::string, TopicPtr> last_seen_;  // retains leader epochs even after a topic is invalidated
   std::map<CoordinatorKey, int32_t> coordinators_;
   runtime::Mutex connect_mutex_;
   bool is_canceled_ = false;

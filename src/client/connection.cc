@@ -44,7 +44,7 @@ Error connect_error(const std::string& address, const runtime::IoError& error) {
               "HOST:PORT,HOST:PORT"};
 }
 
-// Identifies a service other than a plaintext broker listener from the first bytes it sends. Empty if unknown.
+// Recognizes an HTTP, SSH or TLS server from the first bytes that it sends. Returns an empty string for anything else.
 std::string_view identify_service(std::string_view first_bytes) {
   if (first_bytes.starts_with("HTTP") || first_bytes.starts_with("<!") || first_bytes.starts_with("<h"))
     return "an HTTP server";
@@ -53,7 +53,8 @@ std::string_view identify_service(std::string_view first_bytes) {
   return {};
 }
 
-// Adds a diagnosis of the port to an error from the first request.
+// Rewrites an error from the initial ApiVersions request to explain that the port may not be a plaintext broker
+// listener.
 Error not_a_broker(const std::string& address, Error error) {
   switch (error.kind) {
     case Error::Kind::disconnected:
@@ -133,7 +134,8 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
   scope.spawn(self->read_responses());
   if (auto negotiated = co_await self->negotiate(); !negotiated) {
     self->close();
-    // With TLS 1.3, the server verifies the client certificate after the client has already started sending data.
+    // With TLS 1.3, the server verifies the client certificate after the client has completed its handshake, so a
+    // rejected certificate only shows up as a failure of the first request.
     Error error = encrypted != nullptr ? error_after_tls(self->address_, *encrypted, std::move(negotiated).error())
                                        : not_a_broker(self->address_, std::move(negotiated).error());
     co_return fail(co_await diagnose_rejection(environment, std::move(address), self->options_, std::move(error)));
@@ -150,8 +152,9 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
   co_return self;
 }
 
-// Closes the connection before its SASL session expires; the owner then opens and authenticates a new one. This is
-// simpler than reauthentication (KIP-368), at the cost of one handshake per session.
+// Closes the connection before its SASL session expires: once idle after 80% of the session lifetime, and
+// unconditionally at 95%. The owner then opens and authenticates a new connection. This is simpler than
+// reauthentication (KIP-368), at the cost of one handshake per session.
 void BrokerConnection::schedule_session_expiry(int64_t lifetime_ms) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t now_us = shard.now_us();
@@ -255,8 +258,9 @@ Error BrokerConnection::on_decode_error(ApiKey key, const protocol::DecodeError&
   return malformed;
 }
 
-// Sends ApiVersions in our highest version. A broker that does not support it returns its supported range in a version
-// 0 response (KIP-511). Uses the connect timeout, since the peer may not be a broker at all.
+// Sends ApiVersions in the highest version that this client supports. A broker that does not support that version
+// returns its supported range in a version 0 response (KIP-511), and the request is retried. Uses the connect timeout,
+// since the peer may not be a broker at all.
 task<client_result<>> BrokerConnection::negotiate() {
   using Request = protocol::ApiVersionsRequest;
   using Response = protocol::ApiVersionsResponse;
@@ -294,7 +298,7 @@ task<client_result<>> BrokerConnection::negotiate() {
 }
 
 task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t extra_timeout_ms) {
-  const auto self = shared_from_this();  // a caller may drop the connection while it waits
+  const auto self = shared_from_this();  // keeps the connection alive even if its owner drops it
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t timeout_ms = options_.request_timeout_ms + extra_timeout_ms;
   const int64_t begin_us = std::max(shard.now_us(), throttled_until_us_);

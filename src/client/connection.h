@@ -3,11 +3,11 @@
 // Handles framing, correlation ids, TLS and SASL setup, the ApiVersions handshake (KIP-511), and multiple in-flight
 // requests, each with a deadline. Requests are sent in call order, and responses arrive in the same order. After a
 // response with a throttle time, the next request is delayed by that time (KIP-219). Any failure closes the connection,
-// including a timeout, because later responses would queue up behind the missing one. All pending calls then fail, and
-// the owner opens a new connection. It does not retry or track topic metadata.
+// including a timeout, because later responses cannot overtake the missing response. All pending calls then fail, and
+// the owner opens a new connection. BrokerConnection does not retry requests or track topic metadata.
 //
-// Use it from one shard only. `open` spawns the reader task in the caller's scope; close the connection before joining
-// that scope.
+// Use a connection from one shard only. `open` spawns the reader task in the caller's scope; close the connection
+// before joining that scope.
 #pragma once
 
 #include <deque>
@@ -61,7 +61,7 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   // Sends a request that has no response (Produce with acks=0).
   task<client_result<>> send_only(AnyRequest request, int16_t max_version = INT16_MAX);
 
-  // The highest common version, or UNSUPPORTED_VERSION if there is none.
+  // Returns the highest API version that both client and broker support, or UNSUPPORTED_VERSION if there is none.
   [[nodiscard]] client_result<int16_t> choose_version(protocol::ApiKey key, protocol::VersionRange ours,
                                                       int16_t max_version = INT16_MAX) const;
 

@@ -33,7 +33,7 @@ ScriptedConnection::Handler after_handshake(ScriptedConnection::Handler next) {
   };
 }
 
-// Opens a connection to the scripted broker, passes it to `use`, and closes it.
+// Opens a connection to the scripted broker, passes it to `callback`, and closes it.
 using ConnectionCallback = std::function<task<void>(std::shared_ptr<BrokerConnection>)>;
 task<void> with_connection(ScriptedEnvironment& environment, ConnectionOptions options, const ConnectionCallback& use) {
   runtime::Scope scope;
@@ -93,7 +93,7 @@ TEST(BrokerConnection, suggests_tls_when_peer_closes_without_responding) {
   EXPECT_THAT(error.advice, HasSubstr("TLS"));
 }
 
-TEST(BrokerConnection, applies_connect_timeout_to_silent_port) {
+TEST(BrokerConnection, applies_connect_timeout_to_unresponsive_peer) {
   const Error error = open_error([](ScriptedConnection&, const ScriptedRequest&) {},
                                  {.connect_timeout_ms = 20, .request_timeout_ms = 600'000});
   EXPECT_EQ(error.kind, Error::Kind::timed_out);

@@ -1,4 +1,4 @@
-// Credentials: a client's SASL authentication.
+// A client's SASL credentials, and the client side of SASL authentication.
 #pragma once
 
 #include <functional>

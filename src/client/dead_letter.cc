@@ -10,7 +10,7 @@
 
 namespace moldau::client {
 
-constexpr size_t max_header_bytes = 300;  // above the maximum topic name length
+constexpr size_t max_header_bytes = 300;  // longer than any valid topic name
 
 template <class Number>
 static std::optional<Number> parse_number(std::string_view text) {

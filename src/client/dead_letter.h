@@ -9,7 +9,8 @@
 
 namespace moldau::client {
 
-// The topic config that enables a dead-letter topic, and the group config that selects one.
+// The topic config that allows a topic to receive dead letters, and the group config that names a share group's
+// dead-letter topic.
 inline constexpr std::string_view dead_letter_enable_config = "errors.deadletterqueue.group.enable";
 inline constexpr std::string_view dead_letter_topic_config = "errors.deadletterqueue.topic.name";
 // The prefix of dead-letter topic names, unless the broker config errors.deadletterqueue.topic.name.prefix overrides
@@ -17,7 +18,7 @@ inline constexpr std::string_view dead_letter_topic_config = "errors.deadletterq
 inline constexpr std::string_view default_dead_letter_prefix = "dlq.";
 // The prefix of the headers that identify a dead letter's source.
 inline constexpr std::string_view dead_letter_header_prefix = "__dlq.errors.";
-// This group's committed offsets track which dead letters have been resent.
+// The consumer group whose committed offsets track which dead letters have been resent.
 inline constexpr std::string_view resending_group = "moldau.dead-letters";
 
 struct DeadLetter {

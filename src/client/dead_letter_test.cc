@@ -4,7 +4,7 @@
 
 namespace moldau::client {
 
-TEST(DeadLetter, keeps_the_headers_of_a_delivered_record) {
+TEST(DeadLetter, keeps_delayed_delivery_headers) {
   FetchedRecord record;
   for (const char* name :
        {"__dlq.errors.topic", "__dlq.errors.partition", "__dlq.errors.offset", "moldau.delayed.offset"})

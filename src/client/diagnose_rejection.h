@@ -1,8 +1,8 @@
 // Diagnoses a rejected connection by probing which security protocol the listener expects.
 //
-// A broker does not report a mismatch: it just closes the connection or sends a TLS alert. The probe therefore connects
-// with and without TLS and requests a nonexistent SASL mechanism, to which a SASL listener responds with its enabled
-// mechanisms.
+// A broker does not report a security protocol mismatch: it just closes the connection or sends a TLS alert. The probe
+// therefore connects with and without TLS and requests a nonexistent SASL mechanism, to which a SASL listener responds
+// with its enabled mechanisms.
 #pragma once
 
 #include "client/connection.h"

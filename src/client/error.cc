@@ -88,7 +88,8 @@ Error server_error(ErrorCode code, std::string_view what, std::string_view detai
 bool needs_metadata_refresh(ErrorCode code) { return protocol::refreshes_metadata(code); }
 
 bool should_retry(ErrorCode code) {
-  // Kafka treats an unknown topic as retriable because it may still appear; here the caller decides whether to wait.
+  // Kafka treats an unknown topic as retriable because the topic may be in the process of being created. In this
+  // client, the caller decides whether to wait for the topic.
   return code != ErrorCode::unknown_topic_or_partition && protocol::is_retriable(code);
 }
 

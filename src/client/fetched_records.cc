@@ -14,11 +14,11 @@ namespace moldau::client {
 namespace {
 
 constexpr int16_t abort_marker = 0;
-// A compressed batch with magic 0 or 1 cannot be streamed. It may expand to this size or the field limit, whichever is
-// larger.
+// A compressed batch with magic 0 or 1 must be decompressed in full. Its decompressed size is limited to this value or
+// field_max_bytes, whichever is larger.
 constexpr size_t legacy_batch_max_bytes = 4 << 20;
 
-// Returns the number of bytes omitted.
+// Copies at most `max_bytes` of `view` into `field`, and returns the number of bytes omitted.
 uint32_t copy_field(const std::optional<ByteView>& view, size_t max_bytes, std::optional<Bytes>& field) {
   if (!view) return 0;
   field = to_bytes(view->first(std::min(view->size(), max_bytes)));
@@ -54,11 +54,12 @@ class AbortedProducers {
   [[nodiscard]] bool contains(int64_t producer_id) const { return aborted_.contains(producer_id); }
 
  private:
-  std::vector<std::pair<int64_t, int64_t>> starts_;  // the earliest at the back
+  std::vector<std::pair<int64_t, int64_t>> starts_;  // (first offset, producer id), in descending order
   std::set<int64_t> aborted_;
 };
 
-// The console's limit on codec buffers. A node with little memory rejects batches that need more.
+// The limit on decompression buffers in low-memory mode, which the console uses. A node with little memory rejects
+// batches that need larger buffers.
 constexpr size_t preview_buffer_max_bytes = 24 << 20;
 
 bool is_abort_marker(const FetchedRecord& record) {
@@ -81,8 +82,8 @@ struct PartitionDecoder::State {
   FetchedPartition fetched;  // has records only during decode()
   AbortedProducers aborted;
   ByteView batches;                    // starts at the first unfinished batch
-  std::optional<RecordStream> stream;  // reads that batch
-  size_t remaining_bytes = 0;          // in this call of decode()
+  std::optional<RecordStream> stream;  // reads the first batch in `batches`
+  size_t remaining_bytes = 0;          // budget left in the current decode() call
   bool is_done = false;
 
   [[nodiscard]] bool wants_more() const { return !is_done && remaining_bytes > 0; }
@@ -106,7 +107,7 @@ struct PartitionDecoder::State {
     is_done = is_done || batches.empty();
   }
 
-  // Both return whether the batch is finished.
+  // decode_legacy() and decode_v2() return whether the batch has been fully consumed.
   bool decode_legacy(ByteView bytes) {
     const auto legacy = protocol::read_legacy_batch(bytes, std::max(legacy_batch_max_bytes, options.field_max_bytes));
     if (!legacy || legacy->records_error || !legacy->is_crc_valid) {
@@ -165,7 +166,7 @@ struct PartitionDecoder::State {
     return !fetched.error;
   }
 
-  // Omitted bytes count too, because it took time to decompress them.
+  // Bytes omitted by truncation also count against the budget, because decompressing them took time.
   void add(FetchedRecord&& record, size_t size_bytes) {
     const bool is_truncated =
         record.omitted_key_bytes > 0 || record.omitted_value_bytes > 0 || record.omitted_headers > 0;

@@ -22,22 +22,23 @@ struct FetchOptions {
   int32_t partition_max_bytes = 1 << 20;  // a larger first batch is still returned in full
   // A poll stops after the record that reaches this limit, counting decompressed bytes and per-record overhead.
   size_t poll_max_bytes = 16 << 20;
-  // Applies separately to a record's key, its value, and its combined headers. The header count is limited to
+  // The size limit for each of a record's key, value and combined headers. The header count is limited to
   // `max_record_headers`.
   size_t field_max_bytes = 1 << 30;
   bool truncate_fields = false;    // truncate oversized fields instead of failing the partition
-  bool first_record_only = false;  // per partition and response
-  // Holds one response at a time, and frees the decompressor, whose window may take many megabytes, between polls. This
-  // is slower: leaders are queried sequentially, and a batch that spans several polls is decompressed from the start
-  // each time.
+  bool first_record_only = false;  // decode only one record per partition in each response
+  // If set, the fetcher holds only one response at a time, and frees the decompressor between polls, because its window
+  // may take many megabytes. This is slower: leaders are queried sequentially, and a batch that spans several polls is
+  // decompressed from the start each time.
   bool low_memory = false;
 };
 
 inline constexpr size_t max_record_headers = 100'000;
 inline constexpr size_t preview_field_max_bytes = 1 << 20;
 
-// Adjusts `options` for previewing records, possibly inside a node. Besides one response, a poll then needs at most 2
-// MiB plus three times `field_max_bytes`, regardless of the records.
+// Adjusts `options` for previewing records, which may happen inside a broker process. In addition to one Fetch
+// response, a poll then needs at most 2 MiB plus three times `field_max_bytes` of memory, regardless of the record
+// sizes.
 [[nodiscard]] FetchOptions for_preview(FetchOptions options, size_t field_max_bytes = preview_field_max_bytes);
 
 struct FetchedRecord {
@@ -48,12 +49,13 @@ struct FetchedRecord {
   std::optional<Bytes> value;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
   bool has_producer_id = false;  // written by an idempotent or transactional producer
-  // How much FetchOptions::truncate_fields removed from the end of each field. Headers are omitted whole.
+  // How much FetchOptions::truncate_fields removed from the end of each field. A header is either kept or omitted,
+  // never truncated.
   uint32_t omitted_key_bytes = 0;
   uint32_t omitted_value_bytes = 0;
   uint32_t omitted_headers = 0;
 
-  // The original sizes before truncation; 0 for null.
+  // The key and value sizes before truncation; 0 for a null key or value.
   [[nodiscard]] size_t key_bytes() const { return (key ? key->size() : 0) + omitted_key_bytes; }
   [[nodiscard]] size_t value_bytes() const { return (value ? value->size() : 0) + omitted_value_bytes; }
 };
@@ -78,8 +80,9 @@ class PartitionDecoder {
   PartitionDecoder(PartitionDecoder&&) noexcept;
   ~PartitionDecoder();
 
-  // Returns the next records and subtracts their cost from `remaining_bytes`, until it reaches 0 or the decoder is
-  // done. Sets `error` on a corrupt batch, and on an oversized record unless truncation is enabled.
+  // Returns the next records and subtracts their memory cost from `remaining_bytes`. Stops when `remaining_bytes`
+  // reaches 0 or no records are left. Sets the result's `error` on a corrupt batch, and on an oversized record unless
+  // truncation is enabled.
   [[nodiscard]] FetchedPartition decode(size_t& remaining_bytes);
   [[nodiscard]] bool is_done() const;
   [[nodiscard]] const TopicPartition& partition() const;

@@ -27,7 +27,7 @@ protocol::FetchRequest request_for(const FetchOptions& options, int32_t max_wait
 }  // namespace
 
 task<client_result<std::vector<FetchedPartition>>> Fetcher::poll(int32_t max_wait_ms) {
-  if (!buffered_.empty()) co_await runtime::yield();  // nothing else suspends while records are buffered
+  if (!buffered_.empty()) co_await runtime::yield();  // this poll may not otherwise yield to other tasks
   std::erase_if(buffered_, [this](const Buffered& entry) {
     const auto position = positions_.find(entry.decoder.partition());
     return position == positions_.end() || position->second != entry.decoder.next_offset();
@@ -92,7 +92,8 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wa
   runtime::Scope requests;
   std::vector<int32_t> leaders;
   for (const auto& [leader, partitions] : by_leader) leaders.push_back(leader);
-  // The poll may end before every leader has been queried, so rotate their order.
+  // A low-memory poll may end before every leader has been queried, so rotate the leaders to avoid starving any of
+  // them.
   if (options_.low_memory && !leaders.empty())
     std::ranges::rotate(leaders, leaders.begin() + static_cast<ptrdiff_t>(rotation_ % leaders.size()));
   for (const int32_t leader : leaders) {

@@ -1,9 +1,10 @@
 // Fetcher: consumes manually assigned partitions from given offsets, without a group. The caller polls; there is no
 // background task.
 //
-// Verifies each batch's CRC, decompresses it, and filters out control records and, with read_committed, aborted
-// transactions. Leader changes are followed; OFFSET_OUT_OF_RANGE is left to the caller. Responses are decoded lazily:
-// data beyond FetchOptions::poll_max_bytes stays encoded until a later poll. Use it from one shard only.
+// Verifies each batch's CRC, decompresses the batch, and filters out control records and, with read_committed, aborted
+// transactions. Leader changes are handled automatically; OFFSET_OUT_OF_RANGE is left to the caller. Responses are
+// decoded lazily: data beyond FetchOptions::poll_max_bytes stays encoded until a later poll. Use a Fetcher from one
+// shard only.
 #pragma once
 
 #include <list>
@@ -32,12 +33,12 @@ class Fetcher {
   // partitions without new data may be omitted. The call as a whole fails only if no broker is reachable. Sends nothing
   // while records are buffered for the current positions.
   task<client_result<std::vector<FetchedPartition>>> poll(int32_t max_wait_ms);
-  // Whether the last poll has left records for the next one.
+  // Whether fetched records are buffered for the next poll.
   [[nodiscard]] bool has_buffered_records() const { return !buffered_.empty(); }
 
  private:
   struct Buffered {
-    std::shared_ptr<const Bytes> frame;  // backs `decoder`
+    std::shared_ptr<const Bytes> frame;  // owns the bytes that `decoder` reads
     PartitionDecoder decoder;
     int32_t broker_id = -1;
   };
@@ -45,7 +46,7 @@ class Fetcher {
   task<client_result<std::vector<FetchedPartition>>> fetch(int32_t max_wait_ms);
   // Decodes buffered records up to this poll's byte limit.
   void decode(std::vector<FetchedPartition>& into);
-  // Fetches partitions that `leader` leads according to `topics`.
+  // Fetches `partitions` from `leader`. `topics` supplies their topic ids and leader epochs.
   task<void> fetch_from(int32_t leader, std::vector<TopicPartition> partitions,
                         const std::map<std::string, client_result<TopicPtr>>& topics, int32_t max_wait_ms,
                         std::vector<FetchedPartition>& into);
@@ -53,7 +54,7 @@ class Fetcher {
   Cluster& cluster_;
   FetchOptions options_;
   std::map<TopicPartition, int64_t> positions_;
-  size_t rotation_ = 0;  // rotates the partition order in requests, so that none starves
+  size_t rotation_ = 0;  // rotates the partition order in requests, so that no partition starves
   std::list<Buffered> buffered_;
   size_t remaining_bytes_ = 0;  // remainder of poll_max_bytes in this poll
 };

@@ -13,7 +13,7 @@ namespace moldau::client {
 using runtime::task;
 using TokenExchange = client_result<std::unique_ptr<sasl::ClientExchange>>;
 
-// Connections on all shards share the tokens, which are owned by the first shard.
+// Connections on all shards share one OAuth token retriever, which runs on shard 0.
 struct SharedTokens {
   explicit SharedTokens(oauth::TokenSettings token_settings) : settings(std::move(token_settings)) {}
 

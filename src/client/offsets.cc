@@ -61,7 +61,8 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
     pending[i] = i;
   }
   while (true) {
-    // A request may list a partition only once, so a second query for it goes into a second request.
+    // A ListOffsets request may list a partition only once, so a second query for the same partition goes into a
+    // separate request.
     std::map<std::pair<int32_t, int>, std::vector<size_t>> requests;
     std::map<TopicPartition, int> repeats;
     // Look up each topic only once: a topic with a leaderless partition is not cached, so each lookup sends a request.

@@ -20,20 +20,20 @@ struct TopicPartition {
 
 enum class Isolation : int8_t { read_uncommitted = 0, read_committed = 1 };
 
-// Kafka's special timestamps.
+// Kafka's sentinel timestamps for ListOffsets.
 inline constexpr int64_t latest_offset = -1;  // the high watermark, or the last stable offset when read_committed
 inline constexpr int64_t earliest_offset = -2;
 inline constexpr int64_t max_timestamp_offset = -3;
 
 struct OffsetQuery {
   TopicPartition partition;
-  int64_t timestamp = latest_offset;  // Unix time in ms, or one of the above
+  int64_t timestamp = latest_offset;  // Unix time in ms, or one of the sentinels above
 };
 
 struct FoundOffset {
   TopicPartition partition;
-  int64_t offset = -1;     // -1 if no record is that recent
-  int64_t timestamp = -1;  // of the record found; -1 for latest and earliest
+  int64_t offset = -1;     // -1 if no record is at or after the timestamp
+  int64_t timestamp = -1;  // the record's timestamp; -1 for latest and earliest queries
   int32_t leader_epoch = -1;
   std::optional<Error> error;
 };

@@ -11,7 +11,7 @@ namespace moldau::client {
 // Java's org.apache.kafka.common.utils.Utils.murmur2, seed 0x9747b28c.
 [[nodiscard]] int32_t murmur2(ByteView data);
 
-// The partition of a key; `partition_count` is positive.
+// Returns the partition for a record key. `partition_count` must be positive.
 [[nodiscard]] inline int32_t partition_of_key(ByteView key, int32_t partition_count) {
   return (murmur2(key) & 0x7fffffff) % partition_count;
 }

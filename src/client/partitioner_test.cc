@@ -5,7 +5,7 @@
 namespace moldau::client {
 namespace {
 
-// Values that Apache Kafka's Java client computed.
+// The expected values were computed by Apache Kafka's Java client.
 TEST(Partitioner, hashes_as_the_java_client_does) {
   EXPECT_EQ(murmur2(as_bytes("")), 275646681);
   EXPECT_EQ(murmur2(from_hex("d1")), -1165394920);

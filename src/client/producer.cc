@@ -18,7 +18,7 @@ using protocol::ErrorCode;
 struct Producer::Batch {
   explicit Batch(protocol::BatchOptions options) : builder(options) {}
   protocol::BatchBuilder builder;
-  Bytes bytes;  // once closed
+  Bytes bytes;  // the encoded batch; set when the batch is closed
   int32_t count = 0;
   int32_t base_sequence = -1;
   size_t buffered_bytes = 0;
@@ -53,13 +53,14 @@ size_t size_of(const OutgoingRecord& record) {
 }
 
 // Whether this error proves that the batch was not appended. A leader may return NOT_LEADER_OR_FOLLOWER and other
-// retriable errors even after appending it.
+// retriable errors even after appending the batch.
 bool is_definite_failure(const Error& error) {
   if (error.kind != Error::Kind::server) return error.kind == Error::Kind::invalid;
   return !protocol::is_retriable(error.code) && error.code != ErrorCode::unknown_server_error;
 }
 
-// Whether one sequence comes before another; they wrap at 2^31 and are never far apart.
+// Whether sequence `a` precedes sequence `b`. Sequences wrap around at 2^31, and the two are assumed to be less than
+// 2^30 apart.
 bool is_before(int32_t a, int32_t b) {
   const uint32_t steps = (static_cast<uint32_t>(b) - static_cast<uint32_t>(a)) & 0x7fffffffU;
   return steps != 0 && steps < 1U << 30;
@@ -171,8 +172,9 @@ void Producer::close_batch(Partition& partition) {
   partition.queue.push_back(batch);
 }
 
-// A leader accepts any sequence from an unknown producer, so the first batch is sent alone. If it were rejected and a
-// later batch accepted, its retry would be permanently out of order.
+// A leader accepts any sequence from an unknown producer, so only one batch may be in flight until the first
+// acknowledgment. Otherwise the leader could reject the first batch and accept a later batch, and every retry of the
+// first batch would then fail with OUT_OF_ORDER_SEQUENCE_NUMBER.
 bool Producer::may_send(const Partition& partition) const {
   const int limit = partition.has_acked_batch || !options_.idempotent ? options_.max_in_flight : 1;
   return !fatal_ && !partition.is_recovering && partition.in_flight < limit;
@@ -217,7 +219,7 @@ task<void> Producer::run(Partition& partition) {
 task<client_result<BrokerPtr>> Producer::leader_of(const Partition& partition, const client_result<TopicPtr>& topic) {
   if (!topic) co_return fail(Error(topic.error()));
   const auto index = static_cast<size_t>(partition.id.partition);
-  if (index >= (*topic)->partitions.size()) {  // recreated with fewer partitions
+  if (index >= (*topic)->partitions.size()) {  // the topic was recreated with fewer partitions
     co_return fail(server_error(ErrorCode::unknown_topic_or_partition,
                                 fmt::format("cannot write to {}-{}", partition.id.topic, index)));
   }
@@ -232,9 +234,10 @@ task<client_result<BrokerPtr>> Producer::leader_of(const Partition& partition, c
   co_return co_await cluster_.broker(leader);
 }
 
-// Runs once no batch is in flight. After a backoff, the remaining batches are renumbered from the sequence that the
-// broker expects next, and resent. A batch that precedes an acknowledged one is already in the log and only its
-// response was lost, so it keeps its sequence for the broker to detect the duplicate.
+// Prepares the partition's batches for a retry, once none is in flight. After a backoff, the queued batches are
+// renumbered from the sequence that the broker expects next. The exception is a batch that precedes an acknowledged
+// batch: it is already in the log and only its response was lost, so it keeps its sequence, which lets the broker
+// detect the duplicate.
 task<void> Producer::recover(Partition& partition) {
   co_await runtime::sleep_ms(cluster_.options().retry_backoff_ms);
   int32_t sequence = partition.acknowledged_sequence;
@@ -303,7 +306,7 @@ void Producer::handle_result(Partition& partition, const std::shared_ptr<Batch>&
   if (outcome) {
     partition.has_acked_batch = true;
     const int32_t after = protocol::advance_sequence(batch->base_sequence, batch->count);
-    // Responses are ordered within a connection, but not across connections.
+    // After a reconnect, acknowledgments can arrive out of order, so never move the sequence backward.
     if (is_before(partition.acknowledged_sequence, after)) partition.acknowledged_sequence = after;
     return finish(partition, batch, outcome);
   }
@@ -314,7 +317,7 @@ void Producer::handle_result(Partition& partition, const std::shared_ptr<Batch>&
   if (error.kind != Error::Kind::server) cluster_.invalidate_topic(partition.id.topic);
   const int64_t age_us = runtime::Shard::current().now_us() - batch->opened_us;
   const bool has_time = age_us < options_.delivery_timeout_ms * 1000;
-  // An earlier batch failed and left a sequence gap, so this batch can be retried after it.
+  // OUT_OF_ORDER_SEQUENCE_NUMBER is retriable if the sequence gap was left by an earlier batch that failed.
   const bool follows_gap = options_.idempotent && error.code == ErrorCode::out_of_order_sequence_number &&
                            (!is_first || partition.is_recovering);
   // The topic is being deleted or was just created; retry until the delivery timeout.
@@ -333,7 +336,7 @@ void Producer::handle_result(Partition& partition, const std::shared_ptr<Batch>&
                               error.code == ErrorCode::invalid_producer_epoch)) {
     fail_all(error);
   } else if (options_.idempotent) {
-    partition.is_recovering = true;  // later batches must be renumbered to close the gap
+    partition.is_recovering = true;  // renumber later batches to close the sequence gap
   }
   finish(partition, batch, outcome);
 }

@@ -1,11 +1,11 @@
 // Producer: batches records, sends them, and reports each record's outcome to its callback.
 //
 // Records keep their order within a partition: batches are sent in order with several in flight, and after a retriable
-// error all unacknowledged batches are resent in order. With idempotence they carry sequence numbers, so that the
-// broker discards duplicates (KIP-98). If a batch's outcome is still unknown when retries end, an idempotent producer
-// fails permanently and must be replaced.
+// error all unacknowledged batches are resent in order. With idempotence, batches carry sequence numbers, so that the
+// broker discards duplicates (KIP-98). If a batch's outcome is still unknown when retries are exhausted, an idempotent
+// producer fails permanently and must be replaced.
 //
-// Use it from one shard only. Call close() at the end; it returns once every callback has run.
+// Use a Producer from one shard only. Call close() before destroying it; close() returns once every callback has run.
 #pragma once
 
 #include <deque>
@@ -30,13 +30,14 @@ struct TransactionalIdentity {
   ProducerId producer_id = no_producer_id;
   ProducerEpoch producer_epoch = no_producer_epoch;
   int16_t produce_max_version = INT16_MAX;
-  // Called before a record is queued; an error rejects the record. May be empty.
+  // Called before a record is queued, to add its partition to the transaction. An error rejects the record. May be
+  // empty.
   std::function<task<client_result<>>(const TopicPartition&)> admit;
 };
 
 struct ProducerOptions {
   int16_t acks = -1;       // -1: all in-sync replicas, 1: the leader, 0: no response
-  bool idempotent = true;  // needs acks -1
+  bool idempotent = true;  // requires acks=-1
   protocol::Codec codec = protocol::Codec::none;
   size_t batch_max_bytes = 64 * 1024;   // before compression; a larger record gets its own batch
   int64_t linger_ms = 5;                // how long a batch waits for more records
@@ -44,13 +45,13 @@ struct ProducerOptions {
   size_t buffer_max_bytes = 32U << 20;  // send() waits while unacknowledged data exceeds this
   int64_t delivery_timeout_ms = 120'000;
   bool allow_auto_create = true;
-  int32_t first_sequence = 0;  // per partition; a broker accepts any sequence from an unknown producer
+  int32_t first_sequence = 0;  // initial sequence of each partition; a new producer id may start anywhere
   std::optional<TransactionalIdentity> transaction = {};
 };
 
 struct OutgoingRecord {
   std::string topic;
-  std::optional<int32_t> partition;  // defaults to the key's hash, or sticky without a key
+  std::optional<int32_t> partition;  // if unset, chosen by key hash or by sticky partitioning
   std::optional<Bytes> key;
   std::optional<Bytes> value;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;

@@ -17,10 +17,10 @@ using ::testing::HasSubstr;
 
 // A broker with one single-partition topic. Like a real leader, it appends batches only in sequence order.
 struct FakeBroker {
-  std::vector<std::string> stored;  // "sequence:values"
+  std::vector<std::string> stored;  // the appended batches, each as "sequence:values"
   std::vector<ErrorCode> failures;  // returned for the next Produce requests, without appending
-  int closes_before_response = 0;   // appends, then disconnects instead of responding
-  bool holds_next_write = false;    // appends, disconnects, and stalls the client's write: see `held`
+  int closes_before_response = 0;   // the next N requests append, then disconnect without responding
+  bool holds_next_write = false;    // append, disconnect, and stall the client's next write
   ScriptedConnection* held = nullptr;
   int produce_requests = 0;
   int32_t next_sequence = 0;
@@ -184,7 +184,8 @@ TEST(Producer, fails_permanently_when_batch_outcome_stays_unknown) {
   EXPECT_THAT(lines, ElementsAre("NONE", "NONE")) << "a connection error, not a broker error";
 }
 
-// The leader would treat the next batch as a duplicate, and acknowledge it without appending it.
+// The first batch is appended, its response is lost, and its retry is rejected. If the next batch reused that sequence,
+// the leader would acknowledge it as a duplicate without appending it.
 TEST(Producer, does_not_reuse_sequence_of_batch_rejected_after_lost_response) {
   FakeBroker broker{.failures = {ErrorCode::none, ErrorCode::message_too_large}, .closes_before_response = 1};
   EXPECT_THAT(run(broker, one_record_per_batch(), {"a", "b"}).lines,
@@ -201,8 +202,8 @@ TEST(Producer, expects_no_response_with_acks_zero) {
   EXPECT_THAT(broker.stored, ElementsAre("-1:a", "-1:b"));
 }
 
-// The second batch is appended, but its response is lost with the connection. Its write stalls, so the producer has not
-// noticed yet when the third batch is sent on a new connection and acknowledged.
+// The second batch is appended, but the connection is lost before the response. The socket write for that batch stalls,
+// so the producer does not notice the failure until the third batch has been sent on a new connection and acknowledged.
 task<void> lose_response(ScriptedEnvironment& environment, FakeBroker& broker, Outcome& outcome) {
   ClusterOptions cluster_options;
   cluster_options.bootstrap = {{"script", 9092}};

@@ -9,7 +9,7 @@
 namespace moldau::client {
 
 static constexpr size_t varlong_max_bytes = 10;
-static constexpr size_t reserved_field_max_bytes = 16 << 20;  // beyond this, allocate as data is read
+static constexpr size_t reserved_field_max_bytes = 16 << 20;  // larger fields are allocated as data is read
 
 RecordStream::RecordStream(ByteView batch, size_t max_buffer_bytes)
     : header_(protocol::read_batch_header(batch)), remaining_records_(header_.count) {

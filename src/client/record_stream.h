@@ -1,5 +1,5 @@
 // RecordStream: copies the records of one v2 batch, each up to a size limit. Unlike protocol::RecordIterator, it never
-// holds a whole decompressed record, so its memory use does not depend on the batch. Does no I/O and is not
+// holds a whole decompressed record, so its memory use does not depend on the record sizes. Does no I/O and is not
 // thread-safe.
 #pragma once
 
@@ -28,10 +28,10 @@ class RecordStream {
 
  private:
   void read_headers(FetchedRecord& record, size_t max_bytes);
-  // Returns the number of bytes omitted.
+  // Reads a length-prefixed field, keeping at most `max_bytes`. Returns the number of bytes omitted.
   uint32_t read_field(std::optional<Bytes>& field, size_t max_bytes);
   int64_t read_varlong();
-  // Consumes `count` bytes of the record, and appends them to `into` unless it is null.
+  // Consumes `count` bytes of the record, and appends them to `into` if `into` is not null.
   void read_bytes(size_t count, Bytes* into);
   // Grows `window_` to at least `count` bytes, unless the data ends first.
   void fill(size_t count);
@@ -41,8 +41,8 @@ class RecordStream {
   protocol::RecordBatchHeader header_;
   std::optional<protocol::DecompressedBytes> decompressed_;
   ByteView window_;             // unread bytes of the batch, or of the last peek at `decompressed_`
-  size_t peeked_bytes_ = 0;     // size of that peek
-  size_t remaining_bytes_ = 0;  // in the current record
+  size_t peeked_bytes_ = 0;     // size of the last peek at `decompressed_`
+  size_t remaining_bytes_ = 0;  // unread bytes in the current record
   int32_t remaining_records_ = 0;
   std::optional<std::string> corruption_;
 };

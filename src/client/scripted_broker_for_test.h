@@ -81,7 +81,7 @@ class ScriptedConnection : public runtime::Connection {
     is_ended_ = true;
     changed_.notify_all();
   }
-  // Makes the write in progress send its bytes but not return until release_write().
+  // Stalls the client's current write: its bytes are delivered, but the call does not return until release_write().
   void hold_write() { holds_write_ = true; }
   void release_write() {
     holds_write_ = false;
@@ -118,7 +118,8 @@ class ScriptedConnection : public runtime::Connection {
   runtime::Address address_{"script", 9092};
 };
 
-// A simulated machine's shard and clock with a scripted network: every connect creates a connection to `handler`.
+// An Environment with a simulated shard and clock, and a scripted network: every connect() creates a connection that
+// `handler` serves.
 class ScriptedEnvironment : public runtime::Environment, public runtime::Network {
  public:
   explicit ScriptedEnvironment(ScriptedConnection::Handler handler) : handler_(std::move(handler)) {}

@@ -1,7 +1,7 @@
 // A client's TLS and SASL configuration.
 //
-// Shared by all connections of one kind. A node creates it before its certificates and credentials are loaded, and
-// connects afterward.
+// Shared by all connections of one kind. A node creates the Security object first and loads the certificates and
+// credentials into it later, before opening any connection.
 #pragma once
 
 #include <memory>

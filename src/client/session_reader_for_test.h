@@ -31,7 +31,7 @@ class SessionReader {
     request.session_epoch = 0;
   }
 
-  // A reader at the same positions that uses no session.
+  // Returns a copy of this reader that has the same positions but uses no fetch session.
   [[nodiscard]] SessionReader sessionless() const {
     SessionReader other = *this;
     other.request.session_id = 0;
@@ -67,8 +67,8 @@ class SessionReader {
     co_return true;
   }
 
-  protocol::FetchRequest request;   // for its limits, isolation level and rack
-  std::vector<Position> positions;  // by partition
+  protocol::FetchRequest request;   // tests may set its limits, isolation level and rack
+  std::vector<Position> positions;  // indexed by partition id
 
  private:
   BrokerPtr broker_;

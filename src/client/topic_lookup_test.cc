@@ -1,4 +1,5 @@
-// Topic metadata lookups: one request for any number of partitions, and never a return to an older leader epoch.
+// Tests that a topic's metadata is requested once regardless of its partition count, and that stale leader epochs are
+// ignored.
 #include <gtest/gtest.h>
 
 #include "client/fetcher.h"
@@ -90,13 +91,13 @@ TEST(TopicLookup, cached_topic_is_not_refetched_or_copied) {
   EXPECT_EQ(broker.metadata_requests, 1);
 }
 
-TEST(TopicLookup, finding_offsets_looks_a_topic_up_once_for_all_partitions) {
+TEST(TopicLookup, find_offsets_sends_one_metadata_request_per_topic) {
   MetadataBroker broker;
   run(broker, find_all_offsets);
   EXPECT_EQ(broker.metadata_requests, 1);
 }
 
-TEST(TopicLookup, a_poll_looks_a_topic_up_once_for_all_partitions) {
+TEST(TopicLookup, poll_sends_one_metadata_request_per_topic) {
   MetadataBroker broker;
   run(broker, poll_all_partitions);
   EXPECT_EQ(broker.metadata_requests, 1);

@@ -27,12 +27,12 @@ using protocol::TxnOffsetCommitResponse;
 
 namespace {
 
-// The last API versions in which clients add partitions explicitly.
+// The last API versions before transaction.version 2. In these versions, clients add partitions explicitly.
 constexpr int16_t max_produce_version_tv1 = 11;
 constexpr int16_t max_txn_offset_commit_version_tv1 = 4;
 constexpr int16_t max_end_txn_version_tv1 = 4;
 constexpr int16_t max_client_add_partitions_version = 3;
-// Version 6 uses topic ids.
+// TxnOffsetCommit version 6 uses topic ids instead of names.
 constexpr int16_t last_offset_commit_with_names = 5;
 
 int16_t finalized_level(const protocol::ApiVersionsResponse& api_versions, std::string_view feature) {
@@ -90,7 +90,8 @@ task<client_result<>> TransactionalProducer::init() {
   co_return co_await init_producer_id(false);
 }
 
-// With `bump_epoch`, continues as the same producer with a higher epoch (KIP-360), and fails if it has been fenced.
+// Sends InitProducerId. With `bump_epoch`, requests a higher epoch for the current producer id (KIP-360), which fails
+// if this producer has been fenced.
 task<client_result<>> TransactionalProducer::init_producer_id(bool bump_epoch) {
   protocol::InitProducerIdRequest request;
   request.transactional_id = options_.transactional_id;
@@ -216,8 +217,8 @@ task<client_result<>> TransactionalProducer::abort() {
     producer_->fail_all({.kind = Error::Kind::invalid, .message = "the transaction was aborted", .advice = {}});
   co_await producer_->flush();
   MOLDAU_CO_CHECK(co_await end(false));
-  // A failed batch may have left a sequence gap. Below level 2 an abort keeps the epoch, so bump it to reset the
-  // sequences.
+  // A failed batch may have left a sequence gap. Below transaction.version 2, an abort does not change the producer
+  // epoch, so bump the epoch explicitly to reset the sequences.
   if (failure_ && !is_transaction_v2()) co_return co_await init_producer_id(true);
   co_return client_result<>{};
 }

@@ -5,8 +5,8 @@
 // within a transaction, call abort(). If commit() or abort() itself fails, the outcome is unknown or this producer has
 // been fenced, and only init() can recover.
 //
-// Use it from one shard only, with one transaction at a time. Call close() at the end; it leaves an open transaction to
-// time out.
+// Use a TransactionalProducer from one shard only, with one transaction at a time. Call close() before destroying it.
+// close() does not abort an open transaction; the coordinator does so when the transaction times out.
 #pragma once
 
 #include <memory>
@@ -33,7 +33,8 @@ class TransactionalProducer {
   TransactionalProducer(Cluster& cluster, TransactionOptions options);
   ~TransactionalProducer();
 
-  // Retries until the cluster's retry timeout while the previous transaction is completing.
+  // Obtains a producer id and epoch with InitProducerId. While a previous transaction is still completing, retries
+  // until the cluster's retry timeout.
   task<client_result<>> init();
   void begin();
   // See Producer::send. `callback` reports that the record is in the log, not that the transaction is committed.
@@ -48,13 +49,14 @@ class TransactionalProducer {
   task<void> close();
 
   [[nodiscard]] bool is_open() const { return is_open_; }
-  // Assigned by the coordinator. Updated by init() and, with transaction.version 2, after every transaction.
+  // The producer id and epoch are assigned by the coordinator. They are updated by init() and, with transaction.version
+  // 2, after every transaction.
   [[nodiscard]] ProducerId producer_id() const { return identity_.producer_id; }
   [[nodiscard]] ProducerEpoch producer_epoch() const { return identity_.producer_epoch; }
 
  private:
-  // KIP-890: leaders add partitions implicitly, and each transaction gets a new epoch, so that a delayed write cannot
-  // end up in the next transaction.
+  // With transaction.version 2 (KIP-890), leaders add partitions to the transaction implicitly, and each transaction
+  // gets a new producer epoch, so that a delayed write cannot end up in the next transaction.
   [[nodiscard]] bool is_transaction_v2() const { return level_ >= 2; }
   [[nodiscard]] CoordinatorKey key() const;
 
@@ -76,9 +78,9 @@ class TransactionalProducer {
 
   // State of the current transaction:
   bool is_open_ = false;
-  bool is_started_ = false;              // the coordinator may know about it
+  bool is_started_ = false;              // the coordinator may know about the transaction
   std::optional<Error> failure_;         // if set, the transaction can only be aborted
-  std::set<TopicPartition> partitions_;  // explicitly added (below level 2)
+  std::set<TopicPartition> partitions_;  // added with AddPartitionsToTxn (transaction.version < 2)
   std::set<std::string> groups_;
   runtime::Mutex add_partition_mutex_;
 };

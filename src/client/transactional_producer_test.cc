@@ -134,7 +134,7 @@ TEST(TransactionalProducer, adds_partitions_implicitly_and_gets_new_epoch_from_e
               ElementsAre("init -1", "produce 0:0", "offset 5", "commit 0", "produce 1:0", "offset 6", "commit 1"));
 }
 
-TEST(TransactionalProducer, adds_partitions_and_groups_itself_in_the_old_protocol) {
+TEST(TransactionalProducer, adds_partitions_and_groups_explicitly_before_transaction_v2) {
   const auto expected = ElementsAre("init -1", "add t", "produce 0:0", "add g", "offset 5", "commit 0", "add t",
                                     "produce 0:1", "add g", "offset 6", "commit 0");
   TransactionalBroker old_broker{.level = 0};
@@ -178,7 +178,7 @@ TEST(TransactionalProducer, never_commits_after_rejected_record) {
   EXPECT_THAT(broker.requests, ElementsAre("init -1", "produce 0:0", "abort 0", "produce 1:0", "commit 1"));
 }
 
-TEST(TransactionalProducer, bumps_epoch_after_failure_in_old_protocol) {
+TEST(TransactionalProducer, bumps_epoch_after_failure_before_transaction_v2) {
   TransactionalBroker broker{.level = 0};
   broker.produce_errors = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);

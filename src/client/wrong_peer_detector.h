@@ -1,8 +1,10 @@
 // WrongPeerDetector: detects that an inter-broker connection may have reached the wrong node because DNS returned a
-// stale address. Responses do not identify their sender, but the wrong node keeps reporting that it is not the leader
-// or coordinator. The right node does so only until the metadata has propagated to both ends.
+// stale address. Responses do not identify their sender, but the wrong node keeps returning errors such as
+// NOT_LEADER_OR_FOLLOWER or NOT_COORDINATOR. The intended node returns those errors only briefly, until the metadata
+// has propagated to both ends.
 //
-// Use one per connection. When it triggers, the owner closes the connection so that the host name is resolved again.
+// Use one detector per connection. When should_reconnect() returns true, the owner closes the connection so that the
+// host name is resolved again.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +19,8 @@ class WrongPeerDetector {
  public:
   static constexpr int64_t timeout_ms = 3000;
 
-  // Records the result for a partition or key that the metadata assigns to the peer. `now_ms` is monotonic.
+  // Records the peer's error code for a partition that it should lead, or a key that it should coordinate, according to
+  // the metadata. `now_ms` is monotonic.
   void record(protocol::ErrorCode error, int64_t now_ms) {
     using enum protocol::ErrorCode;
     const bool is_rejection = error == not_leader_or_follower || error == not_coordinator ||
@@ -37,7 +40,7 @@ class WrongPeerDetector {
     int64_t first_ms;
     int64_t last_ms;
   };
-  std::optional<Rejections> rejections_;  // the current run of consecutive rejections
+  std::optional<Rejections> rejections_;  // time span of the current streak of consecutive rejections
 };
 
 }  // namespace moldau::client

@@ -18,8 +18,7 @@ Error acl_error(ErrorCode code, std::string_view what, const std::optional<std::
   if (code == ErrorCode::security_disabled)
     error.advice =
         "ACLs need an authorizer: set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer "
-        "and "
-        "super.users on every node, and restart it";
+        "and super.users on every node, and restart the nodes";
   return error;
 }
 

@@ -13,7 +13,7 @@ namespace moldau::client {
 using Acl = protocol::CreateAclsRequest::AclCreation;
 using AclFilter = protocol::DeleteAclsRequest::DeleteAclsFilter;
 
-// Matches every ACL.
+// Returns a filter that matches every ACL.
 [[nodiscard]] AclFilter any_acl_filter();
 
 task<client_result<std::vector<Acl>>> find_acls(Cluster& cluster, const AclFilter& filter);

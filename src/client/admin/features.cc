@@ -32,7 +32,7 @@ task<client_result<>> change_features(Cluster& cluster, const std::vector<Featur
     update.upgrade_type = change.is_downgrade ? safe_downgrade : upgrade;
   }
   MOLDAU_CO_TRY(const auto response, co_await cluster.call_any<protocol::UpdateFeaturesResponse>(std::move(request)));
-  // Since version 2 there is only a top-level error.
+  // Only UpdateFeatures versions 0 and 1 return per-feature errors; later versions have just the top-level error.
   for (const auto& entry : response.message.results)
     if (entry.error_code != ErrorCode::none)
       co_return fail(server_error(entry.error_code, fmt::format("cannot change {}", entry.feature),

@@ -14,7 +14,7 @@ struct ReplicaInDirectory {
   int32_t partition = 0;
   int64_t size_bytes = 0;
   int64_t lag = 0;         // offset lag, in records
-  bool is_future = false;  // a future replica that is being moved here
+  bool is_future = false;  // the future replica of a move into this directory
 };
 
 struct LogDirectoryMetadata {
@@ -28,7 +28,7 @@ struct LogDirectoryMetadata {
 
 task<client_result<std::vector<LogDirectoryMetadata>>> log_directories(Cluster& cluster);
 task<client_result<std::vector<LogDirectoryMetadata>>> log_directories_of(Cluster& cluster, int32_t broker_id);
-// Starts the move without waiting for it to finish.
+// Starts moving a replica to another log directory on the same broker. Does not wait for the move to finish.
 task<client_result<>> move_replica(Cluster& cluster, std::string topic, int32_t partition, std::string directory);
 
 }  // namespace moldau::client

@@ -79,7 +79,8 @@ task<client_result<QuorumDescription>> describe_quorum(Cluster& cluster) {
   if (response.message.error_code != ErrorCode::none)
     co_return fail(server_error(response.message.error_code, what, response.message.error_message.value_or("")));
   if (response.message.topics.empty() || response.message.topics.front().partitions.empty())
-    co_return fail(Error{.kind = Error::Kind::malformed, .message = "the broker did not describe the metadata quorum"});
+    co_return fail(Error{.kind = Error::Kind::malformed,
+                         .message = "the DescribeQuorum response has no entry for the metadata partition"});
   const auto& partition = response.message.topics.front().partitions.front();
   if (partition.error_code != ErrorCode::none)
     co_return fail(server_error(partition.error_code, what, partition.error_message.value_or("")));

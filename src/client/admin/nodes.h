@@ -23,7 +23,7 @@ struct ClusterDescription {
   std::vector<BrokerDescription> brokers;  // sorted by id
 
   [[nodiscard]] const BrokerDescription* find(int32_t broker_id) const;
-  // Whether it is registered and not fenced.
+  // Whether the broker is registered and not fenced.
   [[nodiscard]] bool is_running(int32_t broker_id) const;
 };
 
@@ -47,7 +47,7 @@ struct QuorumDescription {
   [[nodiscard]] std::vector<int32_t> missing_voters() const;
 };
 
-// Apache Kafka before 4.0 omits fenced brokers.
+// Returns the cluster id and all registered brokers. Apache Kafka before 4.0 omits fenced brokers.
 task<client_result<ClusterDescription>> describe_cluster(Cluster& cluster);
 task<client_result<QuorumDescription>> describe_quorum(Cluster& cluster);
 // Removes a permanently stopped broker from the metadata.

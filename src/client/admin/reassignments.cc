@@ -18,7 +18,7 @@ namespace moldau::client {
 
 using protocol::ErrorCode;
 
-// The controller applies a request's changes atomically, and rejects more than 10,000.
+// The controller applies a request's changes atomically, and rejects a request with more than 10,000 changes.
 constexpr size_t max_partitions_per_request = 5000;
 
 static PartitionError partition_error(TopicPartition partition, ErrorCode code,

@@ -37,8 +37,8 @@ task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std:
 task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, Election election,
                                                                std::vector<TopicPartition> partitions);
 
-// The replicas that had all acknowledged records when they were last seen: the ISR and the eligible leader replicas
-// (KIP-966). If both are empty, returns the last known ELR.
+// Returns the replicas that had all acknowledged records when they were last seen: the ISR and the eligible leader
+// replicas (ELR, KIP-966). If both are empty, returns the last known ELR.
 task<client_result<std::vector<int32_t>>> last_in_sync(Cluster& cluster, TopicPartition partition);
 
 }  // namespace moldau::client

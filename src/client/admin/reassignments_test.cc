@@ -45,7 +45,7 @@ struct CannedBroker {
   }
 };
 
-TEST(Reassignments, list_each_topic_once_and_return_rejected_partitions) {
+TEST(Reassignments, groups_partitions_by_topic_and_returns_rejected_partitions) {
   CannedBroker<AlterPartitionReassignmentsResponse> broker;
   auto& topic_response = broker.response.responses.emplace_back();
   topic_response.name = "a";
@@ -67,10 +67,10 @@ TEST(Reassignments, list_each_topic_once_and_return_rejected_partitions) {
   ASSERT_EQ(request.topics.size(), 2U);
   ASSERT_EQ(request.topics[0].partitions.size(), 2U);
   EXPECT_THAT(request.topics[0].partitions[0].replicas.value(), ElementsAre(1, 2));
-  EXPECT_FALSE(request.topics[1].partitions[0].replicas) << "a cancellation";
+  EXPECT_FALSE(request.topics[1].partitions[0].replicas) << "null replicas cancel the reassignment";
 }
 
-TEST(Reassignments, many_partitions_take_several_requests) {
+TEST(Reassignments, large_reassignment_is_split_into_several_requests) {
   CannedBroker<AlterPartitionReassignmentsResponse> broker;
   std::vector<NewReplicas> targets;
   for (int32_t index = 0; index < 12'000; ++index) targets.push_back({{"a", index}, {{1}}});
@@ -103,7 +103,7 @@ TEST(Reassignments, election_not_needed_is_not_a_failure) {
   EXPECT_EQ(failed->front().partition.partition, 2);
 }
 
-TEST(Reassignments, last_in_sync_prefers_elr_over_last_known_elr) {
+TEST(Reassignments, last_known_in_sync_replicas_prefers_elr_over_last_known_elr) {
   CannedBroker<protocol::DescribeTopicPartitionsResponse> broker;
   auto& topic = broker.response.topics.emplace_back();
   topic.name = "a";

@@ -52,7 +52,8 @@ task<client_result<int64_t>> cancel_at_leader(Cluster& cluster, const TopicParti
         Error{.kind = Error::Kind::malformed, .message = "the response has no entry for " + name_of(partition)});
   const auto& response = decoded->message.topics.front().partitions.front();
   if (response.error_code == ErrorCode::none && response.cancelled_count >= 0) co_return response.cancelled_count;
-  // Compacted topics reject every DeleteRecords request.
+  // Success without a canceled count means that the leader did not treat the request as a cancellation. A compacted
+  // topic instead rejects every DeleteRecords request with POLICY_VIOLATION.
   if (response.error_code == ErrorCode::none || response.error_code == ErrorCode::policy_violation)
     co_return fail(not_schedule_topic_error(partition));
   const Error error = server_error(response.error_code, what);
@@ -80,7 +81,8 @@ task<ScheduleStatuses> describe_schedules(Cluster& cluster, std::vector<TopicPar
     if (!decoded) continue;
     for (const auto& topic : decoded->message.topics)
       for (const auto& partition : topic.partitions)
-        // Only Apache Kafka requires more permissions for this request than for the topic's metadata.
+        // TOPIC_AUTHORIZATION_FAILED implies an Apache Kafka leader, because Moldau requires no more permissions for
+        // this request than for the topic's metadata. Treat it like any other response from Apache Kafka.
         if (partition.error_code == ErrorCode::none || partition.error_code == ErrorCode::topic_authorization_failed)
           statuses[{topic.name, partition.partition_index}] = partition.schedule;
   }

@@ -13,11 +13,13 @@ namespace moldau::client {
 using ScheduleStatus = protocol::DescribeProducersResponse::Schedule;
 using ScheduleStatuses = std::map<TopicPartition, ScheduleStatus>;
 
-// Sends one request to each leader. Partitions that are leaderless or whose request fails are omitted.
+// Returns the delivery status of each schedule topic partition, using one request per leader. Partitions that are
+// leaderless or whose request fails are omitted.
 task<ScheduleStatuses> describe_schedules(Cluster& cluster, std::vector<TopicPartition> partitions);
 
-// Cancels the pending records with offsets in [from, end), and returns their count. A request with an unknown outcome
-// is not retried, because the count would be wrong. Fails with POLICY_VIOLATION if this is not a schedule topic.
+// Cancels the pending records with offsets in [from, end), and returns how many were canceled. A request with an
+// unknown outcome is not retried, because the retry would not count the records that the first attempt canceled. Fails
+// with POLICY_VIOLATION if the topic is not a schedule topic.
 task<client_result<int64_t>> cancel_pending_records(Cluster& cluster, TopicPartition partition, int64_t from,
                                                     int64_t end);
 

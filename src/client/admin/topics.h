@@ -1,5 +1,5 @@
-// Admin operations on topics: create, delete, add partitions, and describe and alter configs. Each is one request,
-// retried only after a disconnect. Call on the shard that owns the Cluster.
+// Admin operations on topics: create, delete, add partitions, and describe and alter configs. Each operation sends one
+// request, which is retried only after a disconnect. Call on the shard that owns the Cluster.
 #pragma once
 
 #include <optional>
@@ -40,7 +40,7 @@ struct CreatedTopic {
   Uuid id;  // zero before CreateTopics version 7
   int32_t partitions = -1;
   int16_t replication_factor = -1;
-  std::vector<ConfigEntry> configs;  // empty from old brokers
+  std::vector<ConfigEntry> configs;  // empty before CreateTopics version 5
 };
 
 struct ConfigChange {
@@ -50,7 +50,7 @@ struct ConfigChange {
 
 task<client_result<CreatedTopic>> create_topic(Cluster& cluster, NewTopic topic);
 task<client_result<>> delete_topic(Cluster& cluster, std::string name);
-// `total` is the new partition count.
+// Adds partitions to a topic. `total` is the new partition count.
 task<client_result<>> set_partition_count(Cluster& cluster, std::string topic, int32_t total, bool validate_only);
 task<client_result<std::vector<ConfigEntry>>> topic_configs(Cluster& cluster, std::string name);
 task<client_result<>> alter_topic_configs(Cluster& cluster, std::string name, std::vector<ConfigChange> changes,

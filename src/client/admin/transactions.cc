@@ -43,7 +43,7 @@ task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& c
   return query_brokers(cluster, std::vector<std::string>{}, list_transactions_at);
 }
 
-// FindCoordinator would create __transaction_state, so query every broker instead.
+// FindCoordinator would auto-create the __transaction_state topic as a side effect, so query every broker instead.
 static task<client_result<TransactionDescription>> describe_transaction_at(Cluster& cluster,
                                                                            const protocol::MetadataResponse& metadata,
                                                                            std::string transactional_id) {
@@ -122,7 +122,7 @@ task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transa
   marker.producer_id = transaction.producer_id;
   marker.producer_epoch = static_cast<int16_t>(transaction.producer_epoch);
   marker.transaction_result = false;
-  marker.coordinator_epoch = std::max(transaction.coordinator_epoch, 0);  // -1: no marker yet
+  marker.coordinator_epoch = std::max(transaction.coordinator_epoch, 0);  // -1 until the first marker
   auto& marker_topic = marker.topics.emplace_back();
   marker_topic.name = partition.topic;
   marker_topic.partition_indexes = {partition.partition};

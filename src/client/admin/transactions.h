@@ -38,11 +38,12 @@ struct OpenTransaction {
 
 // Lists the transactions on all brokers, sorted by id.
 task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& cluster);
-// TRANSACTIONAL_ID_NOT_FOUND if no broker coordinates it.
+// Fails with TRANSACTIONAL_ID_NOT_FOUND if no coordinator knows the transactional id.
 task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id);
 // Lists the open transactions in all topics, sorted by partition.
 task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster);
-// Writes an abort marker to this partition only.
+// Aborts a hanging transaction by writing an abort marker directly to its partition, bypassing the coordinator. Other
+// partitions of the transaction are not affected.
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction);
 
 }  // namespace moldau::client

@@ -23,7 +23,7 @@ namespace {
 
 constexpr int8_t controllers_endpoint = 2;  // EndpointType in DescribeCluster (KIP-919)
 constexpr int32_t change_timeout_ms = 30'000;
-constexpr int64_t observer_timeout_ms = 5'000;  // how long to wait for a newly started controller
+constexpr int64_t observer_timeout_ms = 5'000;  // how long to wait for a new controller to become an observer
 constexpr int64_t observer_poll_interval_ms = 100;
 
 struct Quorum {

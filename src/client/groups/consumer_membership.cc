@@ -45,7 +45,7 @@ ConsumerGroupHeartbeatRequest ConsumerMembership::next_heartbeat() const {
 }
 
 // Does not use Cluster::call_coordinator, which would resend an incremental heartbeat. After a lost response, the next
-// heartbeat must be a full one (KIP-848).
+// heartbeat must include all fields (KIP-848).
 task<client_result<ConsumerMembership::Response>> ConsumerMembership::send_once() {
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster_.coordinator(options_.group_id));
   auto decoded = co_await coordinator->call<Response>(next_heartbeat());
@@ -105,7 +105,7 @@ task<client_result<>> ConsumerMembership::resolve_topic_names() {
   const auto is_known = [this](const auto& partition) { return topic_names_.contains(partition.first); };
   if (std::ranges::all_of(assigned_, is_known)) co_return client_result<>{};
   for (const std::string& name : options_.topics) {
-    cluster_.invalidate_topic(name);  // it may have been recreated
+    cluster_.invalidate_topic(name);  // the topic may have been recreated with a new id
     const auto topic = co_await cluster_.topic(name);
     if (topic)
       topic_names_[(*topic)->id] = name;

@@ -1,9 +1,9 @@
 // ConsumerMembership: one member of a KIP-848 consumer group, in which the coordinator assigns partitions.
 //
-// Like GroupMembership, it is driven by the caller and has no background task, so a member that stops calling
-// keep_alive() is removed after its session timeout. Partitions are assigned and revoked incrementally while the others
-// are still being consumed. Fetching and offsets are up to the caller: see Fetcher and committed_offsets(). Use it from
-// one shard only.
+// Like GroupMembership, this class is driven by the caller and has no background task, so a member that stops calling
+// maybe_heartbeat() is removed after its session timeout. Partitions are assigned and revoked incrementally, while the
+// member keeps consuming its other partitions. Fetching and offsets are up to the caller: see Fetcher and
+// committed_offsets(). Use from one shard only.
 #pragma once
 
 #include <map>
@@ -34,26 +34,28 @@ class ConsumerMembership {
   enum class Change : uint8_t {
     none,
     // The assignment has changed. Stop consuming the partitions that are no longer in assignment(), commit their
-    // offsets, and call accept().
+    // offsets, and call acknowledge_assignment().
     assigned,
-    // This member was fenced, and its partitions may already have been reassigned. The next keep_alive() rejoins.
+    // This member was fenced, and its partitions may already have been reassigned. The next maybe_heartbeat() rejoins
+    // the group.
     lost,
   };
 
   ConsumerMembership(Cluster& cluster, ConsumerMembershipOptions options);
 
-  // Sends a heartbeat if one is due; the first one joins the group. Retries until the cluster's retry timeout. Fails
-  // with UNRELEASED_INSTANCE_ID if another process is using this member's instance id.
+  // Sends a heartbeat if one is due; the first heartbeat joins the group. Retries until the cluster's retry timeout.
+  // Fails with UNRELEASED_INSTANCE_ID if another process is using this member's instance id.
   task<client_result<Change>> keep_alive();
-  // Acknowledges the assignment, which the next keep_alive() reports. The coordinator reassigns revoked partitions only
-  // after that, so that no partition has two owners.
+  // Marks the assignment as reconciled; the next heartbeat reports this to the coordinator. The coordinator reassigns
+  // revoked partitions only after that heartbeat, so that no partition has two owners.
   void accept();
-  // A static member keeps its assignment until its session expires.
+  // Leaves the group. A static member leaves only temporarily, and keeps its assignment until its session expires.
   task<client_result<>> leave();
 
   [[nodiscard]] const std::string& member_id() const { return member_id_; }
   [[nodiscard]] int32_t epoch() const { return epoch_; }
-  // The identity to pass to commit_offsets(). On STALE_MEMBER_EPOCH, retry after the next keep_alive().
+  // The identity to pass to commit_offsets(). If a commit fails with STALE_MEMBER_EPOCH, retry it after the next
+  // heartbeat.
   [[nodiscard]] CommittingMember self() const { return {epoch_, member_id_, options_.instance_id}; }
   [[nodiscard]] std::vector<TopicPartition> assignment() const;  // sorted
   // The send time of the last successful heartbeat, on the shard's clock.

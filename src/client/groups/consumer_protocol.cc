@@ -21,14 +21,14 @@ Bytes encode_versioned(const Message& message, int16_t version) {
   return writer.take();
 }
 
-// A newer version is decoded as our latest version, since fields are only ever appended.
+// A newer version is decoded as the latest supported version, since new versions only append fields.
 template <class Message>
 std::optional<Message> decode_versioned(ByteView bytes, GroupBudget& budget) {
   protocol::Reader reader(bytes, budget.free_bytes());
   const int16_t version = std::min(reader.int16(), Message::valid_versions.max);
   if (reader.failed() || version < 0) return std::nullopt;
   auto message = protocol::decode<Message>(reader, version);
-  // The weight includes the topic name once per element.
+  // weight_bytes() estimates the decoded size, and counts the topic name once per partition.
   if (!budget.charge(1, reader.weight_bytes()) || !message) return std::nullopt;
   return std::move(*message);
 }

@@ -14,13 +14,13 @@ namespace moldau::client {
 class GroupBudget;
 
 [[nodiscard]] Bytes encode_subscription(const std::vector<std::string>& topics);
-// Returns no topics if the bytes belong to another protocol.
+// Returns the subscribed topics; empty if `bytes` is not a consumer protocol subscription.
 [[nodiscard]] std::vector<std::string> decode_subscription(ByteView bytes);
 // `partitions` must be grouped by topic.
 [[nodiscard]] Bytes encode_assignment(const std::vector<TopicPartition>& partitions);
-// The result is sorted. It is empty if the bytes belong to another protocol.
+// Returns the assigned partitions, sorted; empty if `bytes` is not a consumer protocol assignment.
 [[nodiscard]] std::vector<TopicPartition> decode_assignment(ByteView bytes);
-// As above, but the result is empty if it would exceed the budget.
+// Like the overloads above, but the result is also empty if it would exceed `budget`.
 [[nodiscard]] std::vector<std::string> decode_subscription(ByteView bytes, GroupBudget& budget);
 [[nodiscard]] std::vector<TopicPartition> decode_assignment(ByteView bytes, GroupBudget& budget);
 

@@ -1,9 +1,9 @@
-// GroupBudget: limits the memory used by the groups that one call returns. A response contains each topic name or
-// member id once, but descriptions repeat it for each partition, so a few kilobytes from any member could expand to
-// gigabytes.
+// GroupBudget: limits the memory used by the group descriptions that one call returns. A response contains each topic
+// name or member id once, but a description repeats those strings for each partition, so a few kilobytes of metadata
+// from any group member could expand to gigabytes.
 //
-// A single group may use one eighth of the budget, because displaying it repeats the names again. Groups are built one
-// at a time.
+// A single group may use only one eighth of the budget, because displaying a group copies the names again. Groups must
+// be charged one at a time, each ending with a call to finish().
 #pragma once
 
 #include <span>
@@ -26,8 +26,8 @@ class GroupBudget {
   // Adds the partitions only if they fit in the budget.
   void add(std::vector<TopicPartition>& to, const std::string& topic, std::span<const int32_t> partitions);
 
-  // Both finish the current group. If it exceeded the budget, they clear its members or offsets and return
-  // MESSAGE_TOO_LARGE.
+  // Ends the accounting for the current group. If the group exceeded the budget, clears its members or offsets and
+  // returns MESSAGE_TOO_LARGE.
   [[nodiscard]] std::optional<Error> finish(GroupDescription& group);
   [[nodiscard]] std::optional<Error> finish(const std::string& group_id, std::vector<CommittedOffset>& offsets);
 

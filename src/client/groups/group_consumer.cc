@@ -68,7 +68,8 @@ task<client_result<bool>> GroupConsumer::has_new_partitions() {
 task<client_result<>> GroupConsumer::join() {
   must_join_ = true;
   has_positions_ = false;
-  // The coordinator still accepts commits from the old generation while it waits for members to rejoin.
+  // Commit before rejoining: the coordinator still accepts commits from the old generation while it waits for members
+  // to rejoin.
   if (const auto committed = co_await commit(cluster_); !committed && !is_out_of_group(committed.error()))
     co_return committed;
   // Read the partition count before the new group leader does, so that a partition added in between is detected later.
@@ -84,7 +85,7 @@ task<client_result<>> GroupConsumer::join() {
 
 task<client_result<>> GroupConsumer::init_positions() {
   while (!positions().empty()) fetcher_.unassign(TopicPartition(positions().begin()->first));
-  cluster_.invalidate_topic(options_.topic);  // the leader may know of more partitions
+  cluster_.invalidate_topic(options_.topic);  // the assignment may include newly added partitions
   MOLDAU_CO_TRY(const auto committed, co_await committed_offsets(cluster_, options_.group_id, options_.isolation));
   std::map<TopicPartition, int64_t> offsets;
   for (const CommittedOffset& entry : committed) offsets[entry.partition] = entry.offset;
@@ -114,8 +115,8 @@ task<client_result<>> GroupConsumer::init_positions() {
   committed_ = std::move(offsets);
   if (!new_to_group.empty()) {
     MOLDAU_CO_CHECK(co_await reset_offsets(std::move(new_to_group)));
-    // Commit the starting position. Otherwise the next owner would reset to a later offset and skip the records in
-    // between.
+    // Commit the starting positions. Otherwise a partition's next owner would reset to a later offset and skip the
+    // records in between.
     if (const auto commit_result = co_await commit(cluster_); !commit_result && !is_out_of_group(commit_result.error()))
       co_return commit_result;
   }
@@ -127,7 +128,8 @@ task<client_result<>> GroupConsumer::init_positions() {
 task<client_result<>> GroupConsumer::reset_offsets(std::vector<TopicPartition> partitions) {
   std::vector<OffsetQuery> queries;
   for (TopicPartition& partition : partitions) {
-    // In a partition added after this consumer started, every record is new.
+    // A partition that was added after this consumer started contains only new records, so resetting to the latest
+    // offset would skip them.
     const bool is_new_partition = std::cmp_greater_equal(partition.partition, initial_partition_count_);
     const bool use_earliest = options_.reset_to_earliest || is_new_partition;
     queries.push_back({std::move(partition), use_earliest ? earliest_offset : latest_offset});
@@ -152,7 +154,8 @@ task<client_result<>> GroupConsumer::reset_out_of_range(std::vector<FetchedParti
   if (lost.empty()) co_return client_result<>{};
   std::map<TopicPartition, int64_t> before = positions();
   if (auto reset_result = co_await reset_offsets(lost); !reset_result) {
-    // The next poll detects them again. Records fetched from other partitions must not be lost.
+    // Report the failed reset only if nothing else was fetched; otherwise the records from other partitions would be
+    // lost. The next poll gets OFFSET_OUT_OF_RANGE again and retries the reset.
     if (fetched.empty()) co_return reset_result;
     co_return client_result<>{};
   }

@@ -2,9 +2,9 @@
 // offsets.
 //
 // The caller alternates between ensure_active() and poll(), and reports its progress with mark_processed(). Only
-// processed offsets are committed, periodically and before a rebalance. There is no background task, so a caller must
-// call keep_alive() during slow processing. It can simply continue after a connection error. Use it from one shard
-// only.
+// processed offsets are committed, periodically and before a rebalance. There is no background task, so the caller must
+// call maybe_heartbeat() during slow processing. The consumer remains usable after a connection error. Use from one
+// shard only.
 #pragma once
 
 #include <functional>
@@ -35,8 +35,8 @@ class GroupConsumer {
  public:
   GroupConsumer(Cluster& cluster, GroupConsumerOptions options);
 
-  // Heartbeats, commits and rejoins the group as needed. The assignment may change, so call it only after processing
-  // the records from poll().
+  // Sends heartbeats, commits offsets and rejoins the group as needed. The assignment may change, so call this only
+  // after processing the records from poll().
   task<client_result<>> ensure_active();
   // Fetches the assigned partitions, like Fetcher::poll(). If there are none, sleeps for `max_wait_ms`.
   task<client_result<std::vector<FetchedPartition>>> poll(int32_t max_wait_ms);
@@ -44,10 +44,11 @@ class GroupConsumer {
   void mark_processed(const TopicPartition& partition, int64_t next_offset);
   // Stops fetching a partition until the next rebalance.
   void pause(const TopicPartition& partition) { fetcher_.unassign(partition); }
-  // Extends the membership by another session timeout, unless the group rebalances first.
+  // Sends a heartbeat if one is due, which keeps the member in the group for another session timeout unless the group
+  // rebalances first.
   task<void> keep_alive();
   // Commits the processed offsets and leaves the group. Returns the result of the commit. Pass a different `cluster` if
-  // this consumer's has been canceled.
+  // the consumer's own Cluster has been canceled.
   task<client_result<>> leave(Cluster& cluster);
 
   [[nodiscard]] Cluster& cluster() { return cluster_; }
@@ -60,7 +61,7 @@ class GroupConsumer {
  private:
   struct Uncommitted {
     int64_t next_offset = 0;
-    bool has_records = false;  // if false, this is only the member's starting position
+    bool has_records = false;  // if false, next_offset is only the member's starting position
   };
 
   task<client_result<>> join();
@@ -75,7 +76,7 @@ class GroupConsumer {
   GroupMembership membership_;
   Fetcher fetcher_;
   std::map<TopicPartition, Uncommitted> uncommitted_;
-  std::map<TopicPartition, int64_t> committed_;  // covers this member's partitions
+  std::map<TopicPartition, int64_t> committed_;  // last known committed offset of each partition
   size_t initial_partition_count_ = 0;           // 0 if not known yet
   size_t partition_count_ = 0;
   int assignment_count_ = 0;

@@ -38,8 +38,8 @@ struct Range {
   int64_t end = 0;
 };
 
-// Leads topic `t` and coordinates a group whose leader is the member under test. Each generation gets the next canned
-// assignment; the last one repeats.
+// A fake broker that leads topic `t` and coordinates a group whose leader is the member under test. Each generation
+// gets the next canned assignment; the last assignment is repeated.
 struct GroupBroker {
   std::vector<Range> logs;  // the offset range of each partition
   std::map<int32_t, int64_t> committed;
@@ -146,7 +146,7 @@ struct GroupBroker {
     protocol::FetchResponse response;
     auto& topic = response.responses.emplace_back();
     topic.topic_id = test_topic_id;
-    std::deque<Bytes> batches;  // the response refers to them
+    std::deque<Bytes> batches;  // owns the record bytes that the response points to
     for (const auto& query : fetch_request.topics.at(0).partitions) {
       const Range& log = logs.at(static_cast<size_t>(query.partition));
       auto& entry = topic.partitions.emplace_back();
@@ -178,7 +178,7 @@ task<void> run_consumer(ScriptedEnvironment& environment, const GroupScenario& s
   co_await cluster.close();
 }
 
-// Heartbeats are always due, and periodic commits never are.
+// With these options, a heartbeat is always due and a periodic commit is never due.
 const GroupConsumerOptions default_options{
     .group_id = "g", .topic = "t", .heartbeat_interval_ms = 0, .commit_interval_ms = 3'600'000};
 
@@ -222,7 +222,7 @@ TEST(GroupConsumer, starts_at_committed_offsets_and_commits_reset_positions) {
             EXPECT_THAT(read, ElementsAre("0:3-4"));
         },
         options);
-    // The partition's next owner must not start at a later offset.
+    // The reset position is committed, so that the partition's next owner does not start at a later offset.
     EXPECT_THAT(broker.events, ElementsAre("join", use_earliest ? "commit 1:2" : "commit 1:9"));
   }
 }
@@ -242,7 +242,7 @@ TEST(GroupConsumer, commits_processed_offsets_before_rejoining_and_leaving) {
   EXPECT_THAT(broker.events, ElementsAre("join", "commit 0:5", "commit 1:5", "join", "commit 1:7", "leave"));
 }
 
-// For example, the member was removed from the group while its output was blocked.
+// A commit is rejected if, for example, the member's session expired while the application was blocked on its output.
 TEST(GroupConsumer, resumes_after_processed_records_when_commit_is_rejected) {
   std::vector<std::string> warnings;
   GroupConsumerOptions options = default_options;
@@ -289,7 +289,7 @@ TEST(GroupConsumer, consumes_added_partitions_from_the_beginning) {
   consume(
       broker,
       [&broker](GroupConsumer& consumer) -> task<void> {
-        EXPECT_THAT(co_await read_once(consumer), IsEmpty());  // only new records
+        EXPECT_THAT(co_await read_once(consumer), IsEmpty());  // starts at the latest offset
         broker.logs.push_back({0, 3});
         EXPECT_THAT(co_await read_once(consumer), ElementsAre("1:0-2"));
       },

@@ -32,7 +32,7 @@ ErrorCode code_of(const Response& response) {
   return response.error_code;
 }
 
-// Since version 3, each leaving member has its own error code.
+// Since LeaveGroup version 3, each leaving member has its own error code.
 ErrorCode leave_group_error(const LeaveGroupResponse& response) {
   if (response.error_code != ErrorCode::none || response.members.empty()) return response.error_code;
   return response.members.front().error_code;
@@ -98,7 +98,7 @@ task<client_result<std::map<std::string, int32_t>>> GroupMembership::count_parti
   for (const Subscriber& entry : subscribers) {
     for (const std::string& name : entry.topics) {
       if (counts.contains(name)) continue;
-      cluster_.invalidate_topic(name);  // partitions may have been added since it was cached
+      cluster_.invalidate_topic(name);  // the cached partition count may be stale
       const auto topic = co_await cluster_.topic(name);
       if (topic)
         counts[name] = static_cast<int32_t>((*topic)->partitions.size());
@@ -167,9 +167,9 @@ task<client_result<>> GroupMembership::leave_via(Cluster& cluster) {
   protocol::LeaveGroupRequest request;
   request.group_id = options_.group_id;
   request.member_id = member_id_;
-  auto& self = request.members.emplace_back();
-  self.member_id = member_id_;
-  self.group_instance_id = options_.instance_id;
+  auto& member = request.members.emplace_back();
+  member.member_id = member_id_;
+  member.group_instance_id = options_.instance_id;
   on_error(ErrorCode::unknown_member_id);
   MOLDAU_CO_TRY(auto response, co_await cluster.call_coordinator<LeaveGroupResponse>(
                                    options_.group_id, std::move(request), leave_group_error));

@@ -1,9 +1,9 @@
 // GroupMembership: one member of a classic consumer group: join, sync, heartbeat, leave.
 //
-// It is driven by the caller and has no background task, so a member that does not call keep_alive() within the session
-// timeout is removed from the group. Rebalancing is eager: all partitions are revoked and reassigned. Only the range
-// assignor is supported. Fetching and offsets are up to the caller: see Fetcher and committed_offsets(). Use it from
-// one shard only.
+// This class is driven by the caller and has no background task, so a member that does not call maybe_heartbeat()
+// within the session timeout is removed from the group. Rebalancing is eager: all partitions are revoked and
+// reassigned. Only the range assignor is supported. Fetching and offsets are up to the caller: see Fetcher and
+// committed_offsets(). Use from one shard only.
 #pragma once
 
 #include <optional>
@@ -38,22 +38,24 @@ class GroupMembership {
   task<client_result<bool>> keep_alive();
   // Leaves the group. This also removes a static member, which otherwise stays until its session expires.
   task<client_result<>> leave() { return leave_via(cluster_); }
-  // Like leave(), for when this member's own Cluster has been canceled.
+  // Like leave(), but sends the request through `cluster`. Use this when the member's own Cluster has been canceled.
   task<client_result<>> leave_via(Cluster& cluster);
 
   [[nodiscard]] bool has_joined() const { return has_joined_; }
-  // Whether this member is the group leader, which computes the assignment. Its rejoining triggers a rebalance.
+  // Whether this member is the group leader, which computes the assignment. A JoinGroup request from the leader
+  // triggers a rebalance.
   [[nodiscard]] bool is_leader() const { return is_leader_; }
   // The last generation that this member joined, which may have ended; -1 if none.
   [[nodiscard]] int32_t generation() const { return generation_; }
-  // The identity to pass to commit_offsets(). On ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID or REBALANCE_IN_PROGRESS, call
-  // join().
+  // The identity to pass to commit_offsets(). If a commit fails with ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID or
+  // REBALANCE_IN_PROGRESS, call join().
   [[nodiscard]] CommittingMember self() const { return {generation_, member_id_, options_.instance_id}; }
   [[nodiscard]] const std::string& member_id() const { return member_id_; }
   [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return assignment_; }
 
  private:
-  // Sends one JoinGroup and one SyncGroup. On a broker error, the membership state is already updated for a rejoin.
+  // Sends one JoinGroup and one SyncGroup. On a broker error, updates the membership state so that the caller can
+  // rejoin.
   task<client_result<>> join_once();
   task<client_result<>> sync(const protocol::JoinGroupResponse& joined);
   task<client_result<std::map<std::string, int32_t>>> count_partitions(const std::vector<Subscriber>& subscribers);

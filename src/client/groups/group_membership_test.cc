@@ -44,7 +44,7 @@ struct Coordinator {
 
   std::vector<std::string> joins;                               // member id of each join, "-" if empty
   std::vector<std::string> leaves;                              // member id and instance id
-  std::map<std::string, std::vector<TopicPartition>> assigned;  // by the leader, in the last SyncGroup
+  std::map<std::string, std::vector<TopicPartition>> assigned;  // the leader's assignments in the last SyncGroup
   int lookups = 0;
   int heartbeats = 0;
   int32_t generation = 0;
@@ -141,7 +141,7 @@ task<void> run_member(ScriptedEnvironment& environment, const MemberScenario& sc
   co_await cluster.close();
 }
 
-// Heartbeats are always due.
+// Runs `scenario` as a group member. With the default options, a heartbeat is always due.
 void as_member(Coordinator& coordinator, const MemberScenario& scenario,
                GroupMembershipOptions options = {.group_id = "g", .topics = {"t"}, .heartbeat_interval_ms = 0}) {
   ScriptedEnvironment environment([&coordinator](ScriptedConnection& connection, const ScriptedRequest& request) {
@@ -237,8 +237,8 @@ TEST(GroupMembership, sends_a_heartbeat_when_one_is_due_and_not_before) {
   EXPECT_EQ(idle_coordinator.heartbeats, 0);
 }
 
-// The member id is kept if the coordinator still knows it; otherwise the group would wait for a member that never
-// rejoins.
+// A rejoining member keeps its member id unless the coordinator has forgotten that id. With a new id, the rebalance
+// would wait for the old member, which never rejoins.
 TEST(GroupMembership, rejoins_when_generation_ends) {
   for (const auto& [code, next_id] :
        {std::pair(ErrorCode::rebalance_in_progress, "member-1"), std::pair(ErrorCode::illegal_generation, "member-1"),
@@ -288,7 +288,7 @@ TEST(GroupMembership, sends_leave_group_once_and_only_after_joining) {
   EXPECT_EQ(coordinator.heartbeats, 0);
 }
 
-// Since version 3, the response has an error code per member (KIP-345).
+// Since version 3, the LeaveGroup response has an error code per member (KIP-345).
 TEST(GroupMembership, leave_reports_member_errors_except_unknown_member_id) {
   for (const auto& [code, has_left] :
        {std::pair(ErrorCode::fenced_instance_id, false), std::pair(ErrorCode::unknown_member_id, true)}) {

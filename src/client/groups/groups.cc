@@ -32,10 +32,11 @@ using protocol::ErrorCode;
 
 namespace {
 
-// The last version that uses topic names rather than topic ids. Administrators refer to topics by name.
+// The last OffsetCommit and OffsetFetch version that uses topic names rather than topic ids. Administrators refer to
+// topics by name.
 constexpr int16_t last_version_with_names = 9;
 
-constexpr int8_t classic_member_type = 0;  // in ConsumerGroupDescribe
+constexpr int8_t classic_member_type = 0;  // MemberType in ConsumerGroupDescribe
 
 template <class Assignment>
 std::vector<TopicPartition> partitions_of(const Assignment& assignment, GroupBudget& budget) {
@@ -54,7 +55,7 @@ GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::Describ
                                .target_epoch = group.assignment_epoch};
   for (auto& member : group.members) {
     std::ranges::sort(member.subscribed_topic_names);
-    // Clients may send an empty regex to mean none.
+    // Clients may send an empty regex to indicate that they have no regex subscription.
     if (member.subscribed_topic_regex == "") member.subscribed_topic_regex.reset();
     description.members.push_back({.id = member.member_id,
                                    .instance_id = member.instance_id,
@@ -190,7 +191,7 @@ task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::stri
 
 namespace {
 
-// Sorted by partition.
+// Extracts the committed offsets from the topics of an OffsetFetch response, sorted by partition.
 template <class Topics>
 std::vector<CommittedOffset> offsets_in(const Topics& topics, GroupBudget& budget) {
   std::vector<CommittedOffset> offsets;
@@ -324,7 +325,7 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
     co_return fail(
         server_error(listed.message.error_code, fmt::format("cannot list the groups at {}", broker->address())));
   std::ranges::sort(listed.message.groups, {}, &protocol::ListGroupsResponse::ListedGroup::group_id);
-  // A broker closes the connection if a request is too large for its memory.
+  // Describe the groups in batches, because a broker closes the connection if a request exceeds its memory limit.
   constexpr size_t max_request_bytes = 256 << 10, bytes_per_group = 256;
   GroupBudget budget(cluster);
   std::vector<CoordinatedGroup> all;

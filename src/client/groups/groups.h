@@ -15,7 +15,7 @@ struct ListedGroup {
   std::string id;
   std::string protocol_type;  // "consumer" for consumers; empty for groups that only store offsets
   std::string state;          // Stable, Empty, PreparingRebalance, ...
-  std::string type;           // classic, consumer, share, streams; empty from old brokers
+  std::string type;           // classic, consumer, share or streams; empty if the broker is too old
 };
 
 // The member epoch of a static member that has temporarily left a consumer group and keeps its partitions (KIP-848).
@@ -32,7 +32,7 @@ struct GroupMember {
   std::vector<TopicPartition> target;  // the target assignment; equals `assignment` once reconciled
   // The member epoch: static_leave_epoch if the member has temporarily left, and -1 in classic groups.
   int32_t epoch = -1;
-  bool has_classic_protocol = true;  // also possible in a group of type consumer, during an upgrade
+  bool has_classic_protocol = true;  // may also be true in a consumer group during an online upgrade
 };
 
 inline constexpr std::string_view share_group_type = "share";
@@ -54,7 +54,7 @@ struct CommittedOffset {
   int64_t offset = -1;  // for share groups, the share-partition start offset
   int32_t leader_epoch = -1;
   std::string metadata;
-  std::optional<int64_t> lag;  // share groups only: number of unfinished records, or -1 if unknown
+  std::optional<int64_t> lag;  // share groups only: records not yet acknowledged or archived; -1 if unknown
 };
 
 struct CoordinatedGroup {
@@ -71,8 +71,8 @@ struct GroupList {
 // Lists the groups on all brokers.
 task<client_result<GroupList>> list_groups(Cluster& cluster);
 task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::string group_id);
-// All groups that this broker coordinates, sorted by id. Takes up to eight requests per thousand groups. Requires
-// Apache Kafka 3.0 or later.
+// Describes all groups that the broker coordinates, with their offsets, sorted by id. Sends up to eight requests per
+// thousand groups. Requires Apache Kafka 3.0 or later.
 task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id);
 // The group's committed offsets, sorted by partition; empty if the group does not exist. With read_committed, waits for
 // pending transactional offset commits (KIP-447), up to the cluster's retry timeout.

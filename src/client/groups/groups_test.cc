@@ -96,7 +96,7 @@ TEST(Groups, describe_a_consumer_group_with_its_epochs_subscriptions_and_both_as
               ElementsAre(TopicPartition{"orders", 0}, TopicPartition{"orders", 1}, TopicPartition{"payments", 0}));
   EXPECT_THAT(first.target, ElementsAre(TopicPartition{"orders", 1}));
   EXPECT_TRUE(description->members.back().has_classic_protocol);
-  EXPECT_EQ(description->members.back().topic_regex, std::nullopt) << "an empty expression matches nothing";
+  EXPECT_EQ(description->members.back().topic_regex, std::nullopt) << "an empty regex means no regex subscription";
 }
 
 TEST(Groups, describe_a_classic_group_with_the_subscriptions_of_its_members) {

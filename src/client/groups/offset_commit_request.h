@@ -10,7 +10,7 @@
 
 namespace moldau::client {
 
-// Identifies topics by name, not by id.
+// Adds the member identity and the offsets to a commit request. Topics are identified by name, not by id.
 template <class Request>
 void add_offsets(Request& request, std::vector<CommittedOffset> offsets, CommittingMember member) {
   request.generation_id_or_member_epoch = member.generation;

@@ -1,4 +1,5 @@
-// The range assignor, the first default of Kafka's consumers, as run by the leader of a classic group.
+// The range assignor, which the leader of a classic group runs. It is the first entry in Kafka's default
+// partition.assignment.strategy.
 #pragma once
 
 #include <compare>
@@ -18,8 +19,8 @@ struct Subscriber {
 };
 
 // Splits each topic's partitions into one contiguous range per subscriber, with the larger ranges first. Static members
-// come first, ordered by instance id, followed by the others by member id. `partition_counts` lists the existing
-// topics. Every member has an entry in the result.
+// come first, ordered by instance id, so that their assignment survives a restart (KIP-345); dynamic members follow,
+// ordered by member id. `partition_counts` lists the existing topics. Every member has an entry in the result.
 [[nodiscard]] std::map<std::string, std::vector<TopicPartition>> assign_ranges(
     std::vector<Subscriber> subscribers, const std::map<std::string, int32_t>& partition_counts);
 

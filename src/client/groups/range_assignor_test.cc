@@ -19,7 +19,7 @@ TEST(RangeAssignor, gives_first_members_the_larger_ranges) {
   EXPECT_EQ(assignment.at("c"), (Partitions{{"t", 5}, {"t", 6}}));
 }
 
-TEST(RangeAssignor, leaves_the_last_members_without_partitions_when_there_are_too_few) {
+TEST(RangeAssignor, surplus_members_get_no_partitions) {
   const auto assignment = assign_ranges({member("a", {"t"}), member("b", {"t"})}, {{"t", 1}});
   EXPECT_EQ(assignment.at("a"), (Partitions{{"t", 0}}));
   EXPECT_THAT(assignment.at("b"), IsEmpty());
@@ -31,7 +31,7 @@ TEST(RangeAssignor, splits_each_topic_among_its_subscribers) {
   EXPECT_EQ(assignment.at("b"), (Partitions{{"t", 1}}));
 }
 
-TEST(RangeAssignor, puts_static_members_first_so_that_a_new_member_id_changes_nothing) {
+TEST(RangeAssignor, orders_static_members_before_dynamic_members) {
   const auto assignment = assign_ranges({member("a", {"t"}), member("z", {"t"}, "one")}, {{"t", 3}});
   EXPECT_EQ(assignment.at("z"), (Partitions{{"t", 0}, {"t", 1}}));
   EXPECT_EQ(assignment.at("a"), (Partitions{{"t", 2}}));

@@ -10,36 +10,38 @@
 
 namespace moldau::client {
 
-// A share partition's in-flight records: those that the group has started on but not finished.
+// A share partition's in-flight records: records that the group has started to deliver, but that are not yet
+// acknowledged or archived.
 struct InFlight {
   struct Range {
-    // The values are those of __share_group_state.
+    // The values match the delivery states stored in __share_group_state.
     enum class State : int8_t { available = 0, acquired = 1, archiving = 3 };
     int64_t first_offset = 0;
     int64_t last_offset = 0;
     State state = State::available;
     int delivery_count = 0;
     std::string member_id;     // the member that holds the acquisition lock
-    int64_t remaining_ms = 0;  // until the lock or the redelivery backoff expires
+    int64_t remaining_ms = 0;  // time until the acquisition lock or the redelivery backoff expires
   };
   int64_t count = 0;
-  int64_t waiting_for_key = 0;  // how many are blocked by an unfinished record with the same key
-  std::vector<Range> ranges;    // the first ranges of unblocked records
+  int64_t waiting_for_key = 0;  // records blocked by an earlier in-flight record with the same key
+  std::vector<Range> ranges;    // offset ranges of unblocked records; only the first ranges are listed
 };
 
-// Queries the partition leaders. A partition is omitted from the result if its leader does not respond, runs Apache
-// Kafka, or has not served the group since it became leader, or if the caller is not authorized to read the topic.
+// Returns a share group's in-flight records, as reported by the partition leaders. A partition is omitted from the
+// result if its leader does not respond, runs Apache Kafka, or has not served the group since becoming leader, or if
+// the caller is not authorized to read the topic.
 task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std::string group_id,
                                                            std::vector<TopicPartition> partitions);
-// Fails with group_id_not_found for groups of other types.
+// Fails with GROUP_ID_NOT_FOUND if the group is not a share group.
 task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std::string group_id);
 // The offsets of every partition that the group has started consuming, sorted by partition. `offset` is the
-// share-partition start offset, and `lag` is the number of unfinished records.
+// share-partition start offset, and `lag` is the number of records not yet acknowledged or archived.
 task<client_result<std::vector<CommittedOffset>>> share_group_offsets(Cluster& cluster, std::string group_id);
 // Calls share_group_offsets() or committed_offsets(), depending on the group type.
 task<client_result<std::vector<CommittedOffset>>> offsets_of(Cluster& cluster, std::string group_id, std::string type);
-// Resets the group's start offsets. Earlier records count as finished, and all others as undelivered. The group must be
-// empty.
+// Resets the group's share-partition start offsets. Records before the new start offset are not delivered, and all
+// later records are treated as never delivered. The group must be empty.
 task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string group_id,
                                               std::vector<CommittedOffset> offsets);
 // Like groups_coordinated_by(), for the share groups with these ids.

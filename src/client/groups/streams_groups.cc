@@ -59,7 +59,8 @@ GroupDescription description_of(const DescribedGroup& group, const Counts& count
                                .epoch = group.group_epoch,
                                .target_epoch = group.assignment_epoch};
   const Sources sources = sources_of(group);
-  // A topic may have fewer partitions than the subtopology has tasks.
+  // Maps active tasks to their source partitions. A source topic may have fewer partitions than its subtopology has
+  // tasks, so skip partitions that do not exist.
   const auto source_partitions = [&](const StreamsGroupDescribeResponse::Assignment& assignment) {
     std::vector<TopicPartition> partitions;
     for (const auto& tasks : assignment.active_tasks) {

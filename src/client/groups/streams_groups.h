@@ -9,8 +9,8 @@
 
 namespace moldau::client {
 
-// A member's assignment lists the source partitions of its active tasks. Fails with group_id_not_found for groups of
-// other types.
+// Describes a streams group. A member's assignment lists the source partitions of its active tasks. Fails with
+// GROUP_ID_NOT_FOUND if the group is not a streams group.
 task<client_result<GroupDescription>> describe_streams_group(Cluster& cluster, std::string group_id);
 // Like groups_coordinated_by(), for the streams groups with these ids, but without offsets.
 task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by(BrokerPtr broker,
