@@ -45,7 +45,8 @@ struct Listener {
   runtime::Address bound;
 };
 
-// Returns the listeners that the console can use: those that require no client certificate and at most a password.
+// Returns the listeners that the console can use: those that require no client certificate, and either require no SASL
+// or offer a password-based mechanism.
 std::vector<Listener> usable_listeners(const metadata::NodeConfig& node, const metadata::ConfigMap& config,
                                        const std::vector<runtime::Address>& bound) {
   std::vector<Listener> usable;
@@ -72,9 +73,9 @@ result<Access, Denial> local_access(const metadata::NodeConfig& node, const std:
   if (node.network.listeners.empty())
     return fail(Denial{"this node is a dedicated controller", "Open the console on a broker"});
   if (usable.empty())
-    return fail(Denial{
-        "no listener on this node accepts a username and password",
-        "All listeners require a client certificate or a ticket. Add a SASL/SCRAM listener, for example on 127.0.0.1"});
+    return fail(Denial{"no listener on this node accepts a username and password",
+                       "All listeners require a client certificate, a Kerberos ticket or an OAuth token. Add a "
+                       "SASL/SCRAM listener, for example on 127.0.0.1"});
   // With ACLs, the anonymous principal has few permissions, so prefer a listener with authentication.
   const auto preferred = std::ranges::find(usable, node.authorizer.has_value(), needs_login);
   return (preferred == usable.end() ? usable.front() : *preferred).access;
@@ -85,8 +86,8 @@ result<Access, Denial> remote_access(const server::ListenerStatus& listeners, co
   constexpr const char* tunnel =
       "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or a TLS proxy on the node's host together with a listener that uses "
       "password authentication";
-  // A PLAINTEXT listener next to a secure one may be firewalled, and ACLs may restrict client hosts. The console must
-  // not bypass either.
+  // On a node with a secure listener, any PLAINTEXT listener may be firewalled, and ACLs may restrict client hosts. The
+  // console connects from the node itself, so it would let remote users bypass both protections.
   if (listeners.node.authorizer || listeners.has_secure_listener) {
     const auto with_login = std::ranges::find_if(usable, needs_login);
     if (request.is_loopback && with_login != usable.end()) return with_login->access;

@@ -1,5 +1,5 @@
-// Console access control: decides who may use the console, in which mode, and which listener it connects to on their
-// behalf. No I/O.
+// Console access control: decides whether an HTTP client may use the console, whether access is read-only, and which
+// Kafka listener the console connects to on that client's behalf. Does no I/O.
 //
 // The console never grants more access than a listener that the user could reach directly. If that listener requires a
 // password, so does the console.
@@ -17,9 +17,9 @@
 namespace moldau::console {
 
 struct Access {
-  size_t listener = 0;  // listener index
+  size_t listener = 0;  // index into the node's listeners
   runtime::Address address;
-  std::shared_ptr<tls::Context> tls;    // set by the caller
+  std::shared_ptr<tls::Context> tls;    // filled in by the caller of decide_access()
   std::vector<std::string> mechanisms;  // SASL mechanisms; empty if no login is required
   bool is_read_only = false;
 };
@@ -29,7 +29,8 @@ struct Denial {
   std::string advice;
 };
 
-// Decides based on the listeners, moldau.console.access, moldau.console.remote.access and the request's source address.
+// Grants or denies console access, based on the listeners, moldau.console.access, moldau.console.remote.access and the
+// request's source address.
 [[nodiscard]] result<Access, Denial> decide_access(const server::ListenerStatus& listeners,
                                                    const http::HttpRequest& request);
 

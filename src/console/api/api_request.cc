@@ -9,8 +9,8 @@
 
 namespace moldau::console {
 
-// A component with a malformed escape is taken literally. Components are decoded one by one because
-// boost::urls::parse_origin_form rejects characters that browsers send unescaped, such as |.
+// Percent-decodes one URL component; a component with a malformed escape is taken literally. Components are decoded
+// individually because boost::urls::parse_origin_form rejects characters that browsers send unescaped, such as |.
 static std::string decode_percent(std::string_view text, bool plus_is_space) {
   const auto encoded = boost::urls::make_pct_string_view(text);
   return encoded ? encoded->decode(boost::urls::encoding_opts(plus_is_space)) : std::string(text);
@@ -44,11 +44,11 @@ std::string_view ApiRequest::query_parameter(std::string_view name) const {
 }
 
 int64_t ApiRequest::number(std::string_view name, int64_t fallback, int64_t min_value, int64_t max_value) const {
-  const std::string_view body_string = query_parameter(name);
-  int64_t number = fallback;
-  const auto [end, error] = std::from_chars(body_string.data(), body_string.data() + body_string.size(), number);
-  if (error != std::errc() || end != body_string.data() + body_string.size()) return fallback;
-  return std::clamp(number, min_value, max_value);
+  const std::string_view text = query_parameter(name);
+  int64_t value = fallback;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return fallback;
+  return std::clamp(value, min_value, max_value);
 }
 
 std::optional<std::string> ApiRequest::body_string(std::string_view name) const {

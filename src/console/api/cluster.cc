@@ -14,7 +14,7 @@ namespace moldau::console {
 
 namespace {
 
-// The doctor collects state twice, so the observation interval is the minimum response time.
+// The doctor samples the cluster state twice, `observation_ms` apart, so a doctor request takes at least that long.
 constexpr doctor::ExaminationOptions examination_options{
     .observation_ms = 2'000, .sample_max_bytes = 8 << 20, .sample_max_ms = 4'000};
 

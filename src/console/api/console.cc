@@ -28,7 +28,7 @@ namespace {
 constexpr int64_t client_timeout_ms = 8'000;
 constexpr size_t login_max_bytes = 16 << 10;
 constexpr size_t json_expansion =
-    32;  // once parsed, the two bytes `0,` take 24 bytes on the parser stack and 24 in the array
+    32;  // memory per byte of JSON: the two bytes `0,` take 24 bytes on the parser stack and 24 in the array
 
 HttpResponse json_response(int status, const boost::json::value& body) {
   return {.status = status, .content_type = "application/json", .body = to_utf8(boost::json::serialize(body))};
@@ -151,7 +151,8 @@ class Console final : public http::PageHandler {
                                "Use the command line, or see moldau.console.access and moldau.console.remote.access");
     const std::shared_ptr<client::Credentials> credentials = session == nullptr ? nullptr : session->credentials;
     auto handle = co_await execute(access, credentials, api_request, request.body, default_response_max_bytes);
-    // A very large batch needs the whole budget.
+    // If a broker response exceeded the default limit, for example because of a very large record batch, retry the read
+    // with the console's whole memory budget.
     if (!handle && handle.error().code == protocol::ErrorCode::message_too_large && request.is_read_only())
       handle = co_await execute(access, credentials, api_request, request.body,
                                 RequestBudget::total_bytes - decoded_records_bytes);
@@ -187,7 +188,8 @@ class Console final : public http::PageHandler {
         cluster.options().connection.response_max_bytes - default_response_max_bytes + json_expansion * body.size();
     const auto reservation =
         co_await budget_.reserve(std::min(route->memory_bytes + extra_bytes, RequestBudget::total_bytes));
-    // Writes are applied regardless, because the client may only have half-closed the connection.
+    // Skip a read if the client has disconnected. Writes are still applied, because the client may only have
+    // half-closed the connection.
     if (api_request.method == "GET" && api_request.cancelled.stop_requested())
       co_return fail(bad_request("the client has closed the connection"));
     MOLDAU_CO_CHECK(parse_body(body, api_request));
@@ -195,7 +197,7 @@ class Console final : public http::PageHandler {
     co_return json_response(200, outcome);
   }
 
-  // Tries each mechanism, because a user may have credentials for only some of them.
+  // Tries each SASL mechanism in turn, because a user may have credentials for only some mechanisms.
   task<HttpResponse> log_in(const Access& access, const ApiRequest& api_request, int64_t now_ms) {
     const std::string user = api_request.body_string("user").value_or("");
     const std::string password = api_request.body_string("password").value_or("");

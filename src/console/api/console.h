@@ -1,7 +1,8 @@
 // The console is a node's web UI and its API. It runs on its own thread as a Kafka client of the node, so users can see
 // and change only what the listener authorizes.
 //
-// access.h decides who may use it, and request_budget.h bounds its memory. The HTTP server rejects cross-site requests.
+// access.h decides who may use the console, and request_budget.h bounds its memory. The HTTP server rejects cross-site
+// requests.
 #pragma once
 
 #include <memory>
@@ -11,7 +12,7 @@
 
 namespace moldau::console {
 
-// `node` must outlive the console. The thread starts on the first API request.
+// `node` must outlive the console. The console thread starts on the first API request.
 [[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config);
 
 }  // namespace moldau::console

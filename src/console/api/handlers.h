@@ -6,7 +6,8 @@
 
 namespace moldau::console {
 
-// Limit on one broker response, included in a route's reservation. Fits a 10 MiB batch, a common max.message.bytes.
+// The maximum size of one broker response, which is included in a route's memory reservation. Fits a 10 MiB batch, a
+// common max.message.bytes.
 inline constexpr size_t default_response_max_bytes = 12 << 20;
 // Memory for one poll's records (client::for_preview) and for the records in the API response.
 inline constexpr size_t decoded_records_bytes = 8 << 20;
@@ -15,8 +16,8 @@ struct Route {
   std::string_view method;
   std::vector<std::string_view> path;  // "*" matches any one segment
   task<ApiResult> (*handler)(client::Cluster&, const ApiRequest&);
-  size_t memory_bytes;  // reserved for the handler and its response
-  // Optional long-poll step. Runs before memory is reserved because it can take a long time.
+  size_t memory_bytes;  // memory to reserve for the handler and its response
+  // Optional long-poll step. It runs before memory is reserved, so that a waiting request does not hold a reservation.
   task<void> (*wait)(client::Cluster&, const ApiRequest&) = nullptr;
 };
 

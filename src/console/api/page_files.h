@@ -6,7 +6,7 @@
 namespace moldau::console {
 
 struct PageFile {
-  std::string_view path;  // "/app.js"
+  std::string_view path;  // the URL path, such as "/app.js"
   std::string_view content_type;
   std::string_view gzipped;
 };

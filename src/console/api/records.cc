@@ -28,8 +28,8 @@ using client::TopicPartition;
 
 constexpr int64_t max_read_time_us = 3'000'000;
 constexpr int64_t max_searched_bytes = 32 << 20;  // key and value bytes searched per read
-constexpr size_t max_result_bytes = 2 << 20;      // memory for records; at least one is always returned
-constexpr size_t preview_headers = 100;           // ten times as many for a full record
+constexpr size_t max_result_bytes = 2 << 20;      // per response; at least one record is always returned
+constexpr size_t preview_headers = 100;           // headers per record; ten times as many for a full record
 constexpr int64_t follow_interval_ms = 200;
 constexpr size_t preview_bytes = 8 * 1024;  // per key or value, unless the full record is requested
 constexpr int64_t max_step = 20'000;        // records per partition in one backward step
@@ -64,7 +64,8 @@ std::string positions_text(const Positions& positions) {
   return text;
 }
 
-// A record filter. A record must contain every non-empty field.
+// A record filter. A record matches if its key, value and headers contain the respective strings; empty strings match
+// anything.
 struct Filter {
   std::string_view key;
   std::string_view value;
@@ -91,7 +92,8 @@ Bytes utf8_prefix(ByteView bytes, size_t size) {
   return to_bytes(bytes.first(size));
 }
 
-// Returns the number of bytes added.
+// Adds a record key or value to `json`, truncated for a preview, along with its original size. Returns the number of
+// bytes added.
 size_t put_part(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes,
                 size_t omitted_bytes, bool is_full_record) {
   const size_t max_bytes = is_full_record ? SIZE_MAX : preview_bytes;
@@ -104,7 +106,7 @@ size_t put_part(boost::json::object& json, std::string_view name, const std::opt
   return shown;
 }
 
-// Adds the result's estimated size to `memory_bytes`.
+// Converts a record to JSON, and adds the JSON object's estimated size to `memory_bytes`.
 boost::json::object record_json(int32_t partition, const FetchedRecord& record, bool is_full_record,
                                 size_t& memory_bytes) {
   constexpr size_t object_bytes = 512;
@@ -139,7 +141,7 @@ using Ranges = std::map<int32_t, Range>;
 struct Match {
   int32_t partition = -1;
   int64_t offset = -1;
-  int64_t time_ms = -1;        // adjusted to be monotonic within the partition
+  int64_t time_ms = -1;        // timestamp, adjusted to be monotonic within the partition
   int64_t scanned_before = 0;  // records scanned earlier in this partition
   size_t memory_bytes = 0;
   boost::json::object json;
@@ -167,12 +169,14 @@ class RecordScanner {
   task<client_result<Positions>> find(int64_t timestamp, const std::string& partitions);
 
  private:
-  // Reads into `matches_` until no range can contribute more, or the byte or time limit is reached. Returns false if a
-  // limit was reached.
+  // Scans `ranges` and collects matching records in `matches_`, until no range can contribute more records or the byte
+  // or time limit is reached. Returns false if a limit was reached.
   task<client_result<bool>> read(Ranges& ranges);
-  // Returns whether the range may contribute more records.
+  // Applies the filter to one record. Returns false, without consuming the record, if its range cannot contribute any
+  // more records.
   bool visit(Ranges& ranges, int32_t partition, const FetchedRecord& record);
-  // Sorts `matches_` in read order, drops those that do not fit in the response, and sets their ranges' resume offsets.
+  // Sorts `matches_` in read order and drops the matches that do not fit in the response. Sets the resume offset of
+  // each range that lost a match.
   void trim(Ranges& ranges);
   // Moves `matches_` into the response.
   void accept(Ranges& ranges);
@@ -188,9 +192,9 @@ class RecordScanner {
   size_t limit_;
   int64_t deadline_us_;
   bool is_forward_ = true;
-  std::vector<Match> matches_;  // from the current read()
+  std::vector<Match> matches_;  // collected by the current scan()
   size_t match_bytes_ = 0;
-  std::optional<Match> first_dropped_;  // sort key only; no later match may be returned
+  std::optional<Match> first_dropped_;  // sort key of the first dropped match; later matches must be dropped too
   boost::json::array records_;          // response records
   size_t response_bytes_ = 0;
   int64_t scanned_ = 0;
@@ -323,8 +327,8 @@ task<ApiResult> RecordScanner::backward(Positions before) {
     if (is_at_start) break;
     MOLDAU_CO_TRY(const bool is_done, co_await read(ranges));
     if (!is_done && step > 1) {
-      // The records are large, so only the older part of the step was read. Newer records must come first, so retry
-      // with a smaller step.
+      // The scan hit its byte or time limit, so only the older records of this step were read. The newest records must
+      // be returned first, so discard the matches and retry with a smaller step.
       matches_.clear();
       match_bytes_ = 0;
       first_dropped_.reset();
@@ -334,7 +338,7 @@ task<ApiResult> RecordScanner::backward(Positions before) {
     accept(ranges);
     for (const auto& [partition, range] : ranges)
       if (range.next < range.end)
-        reached[partition] = range.end;  // leave the single record for the next page
+        reached[partition] = range.end;  // this step's only record was not read; leave it for the next page
       else if (range.resume)
         reached[partition] = *range.resume;
     before = std::move(reached);

@@ -1,5 +1,5 @@
-// RequestBudget bounds the total memory of console requests. Each request reserves the maximum for its route before it
-// starts, and waits until that much is available. Used on the console's shard.
+// RequestBudget bounds the total memory of console requests. Before it starts, each request reserves the maximum memory
+// that its route can use, waiting until that much is available. Used only on the console's shard.
 #pragma once
 
 #include <cstddef>

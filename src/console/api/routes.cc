@@ -7,9 +7,9 @@ namespace moldau::console {
 
 namespace {
 
-constexpr size_t small_bytes = 4 << 20;  // for one topic, broker or change
-constexpr size_t read_route_bytes = default_response_max_bytes + decoded_records_bytes;  // also for full listings
-// Adds room for the doctor's snapshot, or for a second response and the producer buffer.
+constexpr size_t small_bytes = 4 << 20;  // for routes that handle a single topic, broker or update
+constexpr size_t read_route_bytes = default_response_max_bytes + decoded_records_bytes;  // also used for listings
+// For routes that also hold the doctor's cluster snapshot, or a second broker response and the producer buffer.
 constexpr size_t large_bytes = read_route_bytes + (16 << 20);
 
 const Route routes[] = {

@@ -10,7 +10,7 @@ namespace moldau::console {
 static constexpr size_t max_sessions = 1000;
 static constexpr int64_t session_idle_timeout_ms = 8LL * 3600 * 1000;
 
-// "a=1; moldau=SECRET" -> SECRET
+// Extracts the session secret from a Cookie header such as "a=1; moldau=SECRET".
 static std::string_view parse_session_cookie(std::string_view cookie) {
   constexpr std::string_view name = "moldau=";
   while (!cookie.empty()) {

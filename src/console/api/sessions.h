@@ -19,7 +19,8 @@ struct Session {
 
 class Sessions {
  public:
-  // Returns the cookie value. At 1,000 sessions, the least recently used one is evicted.
+  // Creates a session and returns its cookie value. If there are already 1,000 sessions, evicts the least recently used
+  // session.
   [[nodiscard]] std::string begin(Session session);
   // `cookie` is the Cookie header. Returns null if there is no such session or it has been idle for eight hours.
   [[nodiscard]] const Session* find(std::string_view cookie, int64_t now_ms);

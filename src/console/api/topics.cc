@@ -24,12 +24,12 @@ using client::TopicPartition;
 struct PartitionSize {
   int64_t start = -1;
   int64_t end = -1;
-  int64_t bytes = -1;  // on the leader's disk
+  int64_t bytes = -1;  // log size on the leader's disk
 };
 using Sizes = std::map<TopicPartition, PartitionSize>;
 
 task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
-  cluster.cache_topics(topics);  // do not wait for leaderless partitions
+  cluster.cache_topics(topics);  // so that offset lookups do not wait for leader elections
   std::vector<client::OffsetQuery> queries;
   for (const TopicMetadata& topic : topics)
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -47,7 +47,8 @@ task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<To
   co_return client_result<>{};
 }
 
-// Requires a cluster ACL and a response from each leader. Sizes that cannot be fetched stay unknown.
+// Adds each partition's log size, using DescribeLogDirs, which requires a cluster ACL. Sizes that cannot be fetched
+// remain -1.
 task<void> add_bytes(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
   std::map<int32_t, std::vector<TopicPartition>> by_leader;
   for (const TopicMetadata& topic : topics)
@@ -88,7 +89,8 @@ boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
           {"partitions", std::move(partitions)}};
 }
 
-// Returns -1 if the field is missing. Clamps so that an out-of-range value cannot wrap around to a valid one.
+// Returns an integer field of the request body, or -1 if it is missing. Clamps the value, so that an out-of-range
+// number cannot wrap around into the valid range.
 template <class Number>
 Number integer_field(const ApiRequest& request, std::string_view name) {
   const auto* found = request.body.if_contains(name);
