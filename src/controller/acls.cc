@@ -22,7 +22,7 @@ namespace {
 constexpr int8_t cluster_type = 4;
 constexpr std::string_view cluster_resource = "kafka-cluster";
 
-// All fields except the id.
+// Returns all fields of the ACL except its id, as a comparable tuple.
 auto content_of(const Acl& acl) {
   return std::tie(acl.resource_type, acl.resource_name, acl.pattern_type, acl.principal, acl.host, acl.operation,
                   acl.permission_type);

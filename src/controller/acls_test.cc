@@ -38,7 +38,7 @@ TEST(Acls, creation_is_idempotent) {
   EXPECT_TRUE(world.send(create_acls_request({read_acl("b")})).records.empty());
 }
 
-TEST(Acls, invalid_acls_are_rejected_with_advice) {
+TEST(Acls, invalid_acls_are_rejected_with_an_actionable_message) {
   World world;
   const auto error_for = [&](const std::function<void(CreateAclsRequest::AclCreation&)>& change) {
     auto acl = read_acl("t");

@@ -33,7 +33,7 @@ std::optional<ApiError> check_entity(const QuotaEntity& entity) {
   if (ip == entity.end()) return std::nullopt;
   if (entity.size() > 1)
     return invalid_quota("Invalid quota entity combination, IP entity should not be combined with User or ClientId");
-  // Unlike Apache Kafka, where each broker resolves host names itself, only addresses are accepted.
+  // Only IP addresses are accepted. Apache Kafka also accepts host names, which each broker resolves independently.
   if (ip->second && !metadata::is_ipv4(*ip->second) && !metadata::is_ipv6(*ip->second))
     return invalid_quota(
         fmt::format("{} is not a valid IP address. Specify an address instead of a host name.", *ip->second));

@@ -36,17 +36,18 @@ std::vector<int32_t> ids_of(const Members& members) {
   return ids;
 }
 
-// Checked in Kafka's order, because the leader reacts to each error differently.
+// Validates the request's leader epoch and partition epoch. The checks run in Kafka's order, because the leader reacts
+// to each error code differently.
 ErrorCode check_epochs(const Partition& partition, int32_t sender,
                        const AlterPartitionRequest::PartitionData& partition_request) {
-  // The sender has seen newer metadata than this controller, which must therefore have been deposed.
+  // If the sender has seen newer metadata than this controller has, this controller is no longer the active controller.
   if (partition_request.leader_epoch > partition.leader_epoch ||
       partition_request.partition_epoch > partition.partition_epoch)
     return ErrorCode::not_controller;
   if (partition_request.leader_epoch < partition.leader_epoch) return ErrorCode::fenced_leader_epoch;
   if (sender != partition.leader) return ErrorCode::invalid_request;
-  // The partition epoch makes this a compare-and-set. A proposal based on older state could undo a concurrent change,
-  // such as the removal of a fenced broker from the ISR (KIP-497).
+  // The partition epoch makes the ISR update a compare-and-set. Without this check, a proposal based on older state
+  // could undo a concurrent change, such as the removal of a fenced broker from the ISR (KIP-497).
   if (partition_request.partition_epoch < partition.partition_epoch && !MOLDAU_MUTANT("stale-isr-taken"))
     return ErrorCode::invalid_update_version;
   return ErrorCode::none;

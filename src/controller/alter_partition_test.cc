@@ -1,4 +1,4 @@
-// A leader changes the ISR of its partition.
+// Tests for AlterPartition, which a leader sends to change its partition's ISR.
 #include <gtest/gtest.h>
 
 #include <utility>
@@ -114,7 +114,7 @@ TEST(AlterPartition, follower_with_stale_broker_epoch_is_ineligible) {
   const int32_t follower = world.follower();
   world.propose(world.proposal({world.leader()}));
   const int64_t old_epoch = world.image().find_broker(follower)->epoch;
-  world.heartbeat(follower, true);  // fenced, then restarted
+  world.heartbeat(follower, true);  // fence the follower; it restarts below
   EXPECT_EQ(world.propose(world.proposal({world.leader(), follower})).error_code, ErrorCode::ineligible_replica);
   world.register_broker(follower);
   world.unfence(follower);

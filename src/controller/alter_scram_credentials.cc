@@ -1,5 +1,5 @@
-// AlterUserScramCredentials (KIP-554). The request carries the salted password; the metadata stores only the keys
-// derived from it, which are not enough to authenticate (RFC 5802).
+// AlterUserScramCredentials (KIP-554). The request carries the salted password. The metadata stores only the derived
+// StoredKey and ServerKey, which are not enough to authenticate as the user (RFC 5802).
 #include <map>
 #include <optional>
 

@@ -13,7 +13,8 @@ using metadata::Partition;
 
 namespace {
 
-// Limits how many leadership changes the brokers must apply at a time. The next call handles the rest.
+// Limits how many leadership changes the brokers must apply at a time. The next periodic election handles the remaining
+// partitions.
 constexpr size_t max_elections = 1000;
 
 bool can_return_to_preferred(const MetadataImage& image, const Partition& partition) {

@@ -1,5 +1,5 @@
-// BrokenLinks: tracks which brokers cannot reach each other, as reported in their heartbeats. Kept in memory only, so a
-// new active controller starts with no reports.
+// BrokenLinks: tracks pairs of brokers that cannot reach each other (a partial network partition), as reported in their
+// heartbeats. Kept in memory only, so a new active controller starts with no reports.
 //
 // Owned by the controller. Times are monotonic milliseconds. The fencing policy is in isolated_brokers.cc.
 #pragma once
@@ -19,16 +19,17 @@ class BrokenLinks {
   // Every running broker sends a heartbeat within `report_interval_ms`.
   explicit BrokenLinks(int64_t report_interval_ms) : report_interval_ms_(report_interval_ms) {}
 
-  // Replaces the broker's last report.
+  // Records the peers that `broker` reported as unreachable, replacing its previous report.
   void report(const metadata::MetadataImage& image, int32_t broker, std::span<const int32_t> unreachable,
               int64_t now_ms);
 
-  // The active brokers that `broker` cannot reach, or that cannot reach it. A broker without a recent heartbeat has no
-  // broken links: it is probably down, and its session timeout handles that.
+  // Returns the active brokers that `broker` cannot reach, or that cannot reach `broker`. A broker without a recent
+  // heartbeat is treated as having no broken links: it is probably down, and will be fenced when its session expires.
   [[nodiscard]] std::vector<int32_t> peers_of(const metadata::MetadataImage& image, int32_t broker,
                                               int64_t now_ms) const;
-  // The active brokers with the most broken links. Empty until the set has been stable long enough for every broker to
-  // report, because the first report alone does not show which end is at fault. Call several times per interval.
+  // Returns the active brokers with the most broken links. The result is empty until this set of brokers has been
+  // stable long enough for every broker to report, because a single report does not show which end of the link is at
+  // fault. Call several times per report interval.
   [[nodiscard]] std::vector<int32_t> worst_connected(const metadata::MetadataImage& image, int64_t now_ms);
 
  private:

@@ -89,7 +89,8 @@ void Controller::add_offline_directories(const metadata::Broker& broker, const s
 bool Controller::can_shut_down(const metadata::Broker& broker, const RequestContext& context) {
   if (!broker_topics_.led_by(broker.id).empty()) return false;
   if (!broker.in_controlled_shutdown || MOLDAU_MUTANT("leader-stops-before-others-know")) return true;
-  // A previous controller may have started this controlled shutdown.
+  // No shutdown offset is recorded if a previous controller started this controlled shutdown, so use the last offset in
+  // the metadata log.
   if (!sessions_.shutdown_offset(broker.id)) sessions_.set_shutdown_offset(broker.id, context.next_offset - 1);
   const Offset shutdown_offset = *sessions_.shutdown_offset(broker.id);
   return std::ranges::all_of(image()->brokers, [&](const auto& entry) {
@@ -114,8 +115,9 @@ ControllerResult<protocol::BrokerHeartbeatResponse> Controller::handle(const Bro
   // A broker's epoch is the offset of its registration record.
   outcome.response.is_caught_up = request.current_metadata_offset >= broker->epoch;
   outcome.response.is_fenced = broker->fenced;
-  // A heartbeat can arrive late after a network partition heals, even from a process that has since exited. It must not
-  // unfence a broker that was fenced after the heartbeat was sent.
+  // A heartbeat can arrive late after a network partition heals, even from a process that has since exited. Such a
+  // heartbeat must not unfence a broker that was fenced after the heartbeat was sent, so the reported metadata offset
+  // must include the fencing record.
   const auto fenced_at = fenced_at_.find(broker->id);
   const bool has_seen_fencing = fenced_at == fenced_at_.end() || MOLDAU_MUTANT("late-heartbeat-unfences") ||
                                 Offset(request.current_metadata_offset) >= fenced_at->second;

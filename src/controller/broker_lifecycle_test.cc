@@ -78,7 +78,7 @@ TEST(BrokerLifecycle, without_elr_the_last_in_sync_replica_stays_in_the_isr) {
   EXPECT_EQ(world.partition("t").leader_recovery_state, metadata::LeaderRecoveryState::recovered);
 }
 
-TEST(BrokerLifecycle, a_returning_broker_becomes_leader_only_if_there_is_none) {
+TEST(BrokerLifecycle, a_restarted_broker_does_not_displace_the_current_leader) {
   World world(3);
   world.create("t", 6, 3);
   world.shut_down(2);
@@ -124,7 +124,7 @@ TEST(BrokerLifecycle, invalid_registrations_are_rejected_as_in_kafka) {
   node.node_id = 2;
   node.log_dirs = {id_of(-2)};
   EXPECT_EQ(code_of(broker_registration(node, -1)), ErrorCode::duplicate_broker_registration)
-      << "its session is still valid";
+      << "the previous incarnation's session is still valid";
   world.now_ms += 9000;
   EXPECT_EQ(code_of(broker_registration(node, -1)), ErrorCode::none);
 }
@@ -155,7 +155,7 @@ TEST(BrokerLifecycle, a_delayed_heartbeat_does_not_unfence_a_stopped_broker) {
   late.current_metadata_offset = world.end().value() - 1;
   world.shut_down(2);
   EXPECT_TRUE(world.send(late).response.is_fenced);
-  world.restart();  // nor after a controller failover
+  world.restart();  // the same must hold after a controller failover
   EXPECT_TRUE(world.send(late).response.is_fenced);
   world.unfence(2);
 }
@@ -176,7 +176,8 @@ TEST(UnregisterController, rejects_the_active_controller_and_unknown_ids) {
   World world;
   protocol::UnregisterControllerRequest request;
   request.controller_id = 1;
-  EXPECT_EQ(world.send(request).response.error_code, ErrorCode::invalid_request) << "the active controller";
+  EXPECT_EQ(world.send(request).response.error_code, ErrorCode::invalid_request)
+      << "the active controller cannot unregister itself";
   request.controller_id = 2;
   EXPECT_EQ(world.send(request).response.error_code, ErrorCode::controller_id_not_registered);
   protocol::ControllerRegistrationRequest registration;
@@ -231,7 +232,7 @@ TEST(LogDirectories, replicas_in_an_offline_directory_do_not_lead) {
   EXPECT_EQ(world.partition("t", 0).leader, 1);
   EXPECT_EQ(world.partition("t", 1).leader, -1);
 
-  // One restart without the directory, then one with it.
+  // Restart the broker without directory `b`, then restart it again with both directories.
   world.shut_down(1);
   world.register_broker(1, world.image().find_broker(1)->epoch, {a});
   world.unfence(1);

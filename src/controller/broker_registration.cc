@@ -83,8 +83,8 @@ ControllerResult<protocol::BrokerRegistrationResponse> Controller::handle(const 
   if (request.is_migrating_zk_broker) return reject(ErrorCode::broker_id_not_registered);
   const metadata::Broker* existing = current.find_broker(request.broker_id);
   const bool is_same_incarnation = existing != nullptr && existing->incarnation_id == request.incarnation_id;
-  // Reject a new incarnation while the old one has a live session. Otherwise two processes with the same node.id would
-  // keep displacing each other.
+  // Reject a new incarnation while the previous incarnation has a live session. Otherwise two processes with the same
+  // node.id would keep displacing each other.
   if (existing != nullptr && !is_same_incarnation && !existing->fenced &&
       sessions_.is_id_in_use(existing->id, context.now_ms))
     return reject(ErrorCode::duplicate_broker_registration);
@@ -98,8 +98,8 @@ ControllerResult<protocol::BrokerRegistrationResponse> Controller::handle(const 
     broker.in_controlled_shutdown = existing->in_controlled_shutdown;
     broker.cordoned_log_dirs = existing->cordoned_log_dirs;
   } else if (existing != nullptr) {
-    // A broker that does not report its last epoch was not shut down cleanly and may have lost unflushed records
-    // (KIP-966).
+    // A broker that does not report its previous broker epoch was not shut down cleanly and may have lost unflushed
+    // records, so it must leave the ELR as well as the ISR (KIP-966).
     PartitionSweep sweep(current, options_);
     const BrokerTopics::Topics& topics = broker_topics_.with_replicas_on(broker.id);
     const bool was_clean = request.previous_broker_epoch == existing->epoch;

@@ -1,5 +1,5 @@
-// BrokerTopics: an index of the topics in which each broker has replicas or leads partitions. It makes the cost of a
-// broker event proportional to that broker's topics, not to the whole cluster.
+// BrokerTopics: an index of the topics in which each broker has replicas or leads partitions. With this index, the cost
+// of fencing or unfencing a broker is proportional to that broker's topics, not to the whole cluster.
 //
 // Owned by the controller, which updates it with every new image.
 #pragma once

@@ -93,8 +93,9 @@ class MutationQuotaTest : public testing::Test {
   const Requester ann_{"ann", "app"};
 };
 
-TEST_F(MutationQuotaTest, rejects_new_api_versions_and_throttles_old_ones) {
-  // The burst is eleven seconds' worth of quota, and the last request may overdraw it.
+TEST_F(MutationQuotaTest, exceeding_the_quota_rejects_new_api_versions_and_throttles_old_versions) {
+  // The burst is eleven seconds' worth of quota (22 partitions). The last accepted request may exceed the remaining
+  // quota.
   EXPECT_EQ(create("a", 21, 7, &ann_).topics.at(0).error_code, ErrorCode::none);
   EXPECT_EQ(create("b", 5, 7, &ann_).throttle_time_ms, 0);
   const auto rejected = create("c", 1, 6, &ann_);

@@ -42,7 +42,8 @@ static constexpr size_t durable_min_voters = 3;
 static constexpr int32_t durable_min_insync_replicas = 2;
 
 MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t now_ms, size_t voters) {
-  // Without a session, a broker that failed along with the previous controller would remain a leader forever.
+  // Start a session for every unfenced broker. Otherwise a broker that failed along with the previous controller would
+  // never time out and would remain a leader forever.
   sessions_ = Sessions(options_.node_id, options_.broker_session_timeout_ms);
   broken_links_ = BrokenLinks(options_.broker_session_timeout_ms / 2);
   isolated_epochs_.clear();
@@ -110,8 +111,8 @@ ControllerResult<protocol::AllocateProducerIdsResponse> Controller::handle(
     outcome.response.error_code = ErrorCode::unknown_server_error;
     return outcome;
   }
-  // The end of the block is committed before the broker receives it, so no later controller can reuse these ids
-  // (KIP-730).
+  // The ProducerIdsRecord is committed before the broker receives the block, so no later controller can allocate these
+  // producer ids again (KIP-730).
   protocol::ProducerIdsRecord record;
   record.broker_id = request.broker_id;
   record.broker_epoch = request.broker_epoch;

@@ -1,10 +1,10 @@
 // The active controller's state machine (KIP-631), with no I/O. It turns a request into records and a response. Only
 // replaying the records changes the metadata, so recovery and normal operation run the same code.
 //
-// The owner drives it on one thread. For each request it calls handle(), appends the records to the metadata log as one
-// batch, replays them at their offset, and sends the response once the batch is committed. A response without records
-// needs no commit of its own, but must not overtake earlier responses, because it may reflect their uncommitted
-// records.
+// The caller drives the controller on one thread. For each request, the caller invokes handle(), appends the records to
+// the metadata log as one batch, replays them at their offset, and sends the response once the batch is committed. A
+// response without records needs no commit of its own, but must not overtake earlier responses, because it may reflect
+// their uncommitted records.
 #pragma once
 
 #include <cstdint>
@@ -81,8 +81,8 @@ struct RequestContext {
   int16_t version = 0;    // API version
   int64_t now_ms = 0;     // monotonic; used for broker sessions
   Offset next_offset{0};  // the offset of the next record in the metadata log
-  // The metadata offset that this process's shards have applied. For the local broker of a combined node, it is used
-  // instead of the offset in its heartbeats.
+  // The metadata offset that this process's shards have applied. For the local broker of a combined node, this offset
+  // is used instead of the offset in the broker's heartbeats.
   Offset local_applied_offset{INT64_MAX};
   const Requester* requester = nullptr;  // the client to charge quotas to; null for requests from nodes
   std::optional<std::string> kraft_upgrade_error = std::nullopt;  // why kraft.version cannot be upgraded now
@@ -98,7 +98,7 @@ struct IsolatedBroker {
 
 struct ControllerOptions {
   int32_t node_id = 1;
-  bool is_broker = true;  // combined mode
+  bool is_broker = true;  // true in combined mode (process.roles=broker,controller)
   std::string cluster_id;
   int32_t default_num_partitions = 1;
   int16_t default_replication_factor = 1;  // -1: use default_replication_factor()
@@ -106,12 +106,12 @@ struct ControllerOptions {
   int32_t default_min_insync_replicas = 1;              // from the static configuration
   bool default_unclean_leader_election_enable = false;  // from the static configuration
   int64_t broker_session_timeout_ms = 9000;
-  // How often the owner calls elect_preferred_leaders() and elect_unclean_leaders(); 0: never.
+  // How often the caller should run elect_preferred_leaders() and elect_unclean_leaders(), respectively; 0: never.
   int64_t leader_balance_interval_ms = 300'000;
   int64_t unclean_election_interval_ms = 300'000;
   quotas::Window mutation_quota_window;                           // controller.quota.window.*
   metadata::ConfigContext config;                                 // `static_config` must outlive the controller
-  std::function<Uuid()> random_uuid;                              // never a reserved id
+  std::function<Uuid()> random_uuid;                              // must never return a reserved id
   std::function<uint64_t()> random = [] { return uint64_t{0}; };  // picks the starting points for replica placement
 };
 
@@ -120,10 +120,11 @@ inline constexpr size_t max_records_per_request = 10'000;
 
 class Controller {
  public:
-  // `start` is the image of the newest snapshot, or an empty one.
+  // `initial_image` is the image of the newest metadata snapshot, or an empty image if there is no snapshot.
   Controller(ControllerOptions options, metadata::MetadataImagePtr start);
 
-  // Must see every record of the log once, in order, including those that this controller wrote. See MetadataLoader.
+  // Applies a batch of metadata records. Call it for every record of the metadata log exactly once, in order, including
+  // records that this controller wrote. See MetadataLoader.
   [[nodiscard]] result<std::optional<metadata::PublishedMetadata>, std::string> replay(
       std::span<const metadata::MetadataRecord> records, Offset first_offset, LeaderEpoch epoch, int64_t timestamp_ms);
   void set_kraft_version(int16_t level) { loader_.set_kraft_version(level); }
@@ -131,10 +132,10 @@ class Controller {
   [[nodiscard]] metadata::MetadataLoader& loader() { return loader_; }
 
   // Returns the records to append when this controller becomes active, before the first request. For an empty log,
-  // these are the bootstrap records (from bootstrap.checkpoint) in one transaction; otherwise, the abort of an
-  // unfinished metadata transaction (KIP-868), if any. Starts a session for every unfenced broker at `now_ms`
-  // (monotonic). A new cluster of three or more combined nodes gets min.insync.replicas=2, unless it is configured
-  // explicitly.
+  // these are the bootstrap records (from bootstrap.checkpoint) in one transaction; otherwise, an
+  // AbortTransactionRecord if a metadata transaction (KIP-868) is unfinished. Starts a session for every unfenced
+  // broker at `now_ms` (monotonic). A new cluster of three or more combined nodes gets min.insync.replicas=2, unless
+  // that config is set explicitly.
   [[nodiscard]] metadata::MetadataRecords activate(const metadata::MetadataRecords& bootstrap, int64_t now_ms,
                                                    size_t voters = 1);
 
@@ -145,8 +146,8 @@ class Controller {
                                                                         const RequestContext&);
   [[nodiscard]] ControllerResult<protocol::CreatePartitionsResponse> handle(const protocol::CreatePartitionsRequest&,
                                                                             const RequestContext&);
-  // For these two APIs, the node that received the request has already validated its own configs and applied log
-  // levels.
+  // For AlterConfigs and IncrementalAlterConfigs, the node that received the request has already validated changes to
+  // its own configs and applied log level changes.
   [[nodiscard]] metadata::AlterConfigsResult<protocol::AlterConfigsResponse> handle(
       const protocol::AlterConfigsRequest&, const RequestContext&);
   [[nodiscard]] metadata::AlterConfigsResult<protocol::IncrementalAlterConfigsResponse> handle(
@@ -170,8 +171,9 @@ class Controller {
   [[nodiscard]] ControllerResult<protocol::AlterUserScramCredentialsResponse> handle(
       const protocol::AlterUserScramCredentialsRequest&, const RequestContext&);
 
-  // Requests from brokers. A combined node also sends them to its own controller: it registers at startup, sends
-  // heartbeats until it is unfenced, and on shutdown sends heartbeats with want_shut_down until it may stop.
+  // Requests from brokers. The broker of a combined node also sends these requests to the local controller: the broker
+  // registers at startup, sends heartbeats until it is unfenced, and on shutdown sends heartbeats with want_shut_down
+  // until the controller allows it to stop.
   [[nodiscard]] ControllerResult<protocol::BrokerRegistrationResponse> handle(
       const protocol::BrokerRegistrationRequest&, const RequestContext&);
   [[nodiscard]] ControllerResult<protocol::BrokerHeartbeatResponse> handle(const protocol::BrokerHeartbeatRequest&,
@@ -185,14 +187,15 @@ class Controller {
   [[nodiscard]] ControllerResult<protocol::ControllerRegistrationResponse> handle(
       const protocol::ControllerRegistrationRequest&, const RequestContext&);
 
-  // Early failure detection, ahead of the session timeout: the broker closed its connection, or its process is gone.
+  // Report a broker failure before the session timeout expires: the broker closed its connection, or its process
+  // exited.
   void on_broker_disconnected(int32_t id) { sessions_.mark_disconnected(id); }
   void on_broker_exited(int32_t id);
   // Fences one broker whose session has expired, and returns its id. Call several times per session timeout, and again
   // immediately after each fencing. Fencing one broker at a time lets each election see the previous fencings.
   [[nodiscard]] ControllerResult<std::optional<int32_t>> fence_one_expired_broker(int64_t now_ms);
-  // Returns the broker with the most broken links, and fences it unless a partition depends on it. Call several times
-  // per session timeout.
+  // Returns the broker with the most broken links (see broken_links.h), and fences that broker unless fencing would
+  // make a partition unavailable. Call several times per session timeout.
   [[nodiscard]] ControllerResult<std::optional<IsolatedBroker>> fence_one_isolated_broker(int64_t now_ms);
   // Moves leadership back to preferred replicas that are in the ISR.
   [[nodiscard]] metadata::MetadataRecords elect_preferred_leaders() const;
@@ -207,9 +210,11 @@ class Controller {
                                metadata::MetadataRecords& records) const;
   [[nodiscard]] bool can_shut_down(const metadata::Broker& broker, const RequestContext& context);
   [[nodiscard]] bool can_fence_safely(int32_t broker, const std::vector<int32_t>& peers) const;
-  // The peers that a broker fenced for isolation still cannot reach. Empty once it may be unfenced.
+  // For a broker that was fenced because it is isolated, returns the peers that it still cannot reach. Empty once the
+  // broker may be unfenced.
   [[nodiscard]] std::vector<int32_t> peers_blocking_unfence(const metadata::Broker& broker, int64_t now_ms);
-  // `strict_since`: the first API version that supports THROTTLING_QUOTA_EXCEEDED.
+  // Returns the controller mutation quota (KIP-599) for a request. `strict_since` is the first API version that
+  // supports THROTTLING_QUOTA_EXCEEDED.
   [[nodiscard]] MutationQuota mutation_quota(const RequestContext& context, int16_t strict_since) {
     return mutation_quotas_.of(context.requester, image()->client_quotas, context.now_ms,
                                context.version >= strict_since);

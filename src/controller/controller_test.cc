@@ -26,7 +26,8 @@ TEST(Bootstrap, an_empty_log_starts_with_kafkas_records) {
   for (const auto* feature : {"group.version", "streams.version", "eligible.leader.replicas.version", "kraft.version"})
     EXPECT_EQ(image.feature_level(feature), 1) << feature;
   EXPECT_EQ(image.find_configs(metadata::ResourceType::broker, "").at("min.insync.replicas"), "1");
-  EXPECT_TRUE(world.controller().activate(bootstrap_records(), 0).empty()) << "only once";
+  EXPECT_TRUE(world.controller().activate(bootstrap_records(), 0).empty())
+      << "the bootstrap records are written only once";
 }
 
 TEST(Bootstrap, three_combined_nodes_default_to_min_isr_2) {
@@ -42,7 +43,7 @@ TEST(Bootstrap, three_combined_nodes_default_to_min_isr_2) {
   };
   EXPECT_EQ(first_min_insync(3, true, {}), "2");
   EXPECT_EQ(first_min_insync(1, true, {}), "1");
-  EXPECT_EQ(first_min_insync(3, false, {}), "1") << "the number of brokers is unknown";
+  EXPECT_EQ(first_min_insync(3, false, {}), "1") << "dedicated controllers do not know the broker count";
   EXPECT_EQ(first_min_insync(3, true, {{"min.insync.replicas", "1"}}), "1");
 }
 
@@ -86,7 +87,7 @@ TEST(UpdateFeatures, responses_match_kafka) {
   EXPECT_NE(update("streams.version", 0, 1).find("upgrade type"), std::string::npos);
   EXPECT_NE(update("streams.version", 0, 7).find("upgrade type"), std::string::npos);
   EXPECT_EQ(update("streams.version", 0, 2, true), "NONE");
-  EXPECT_EQ(world.image().feature_level("streams.version"), 1) << "only validated";
+  EXPECT_EQ(world.image().feature_level("streams.version"), 1) << "validate_only must not change the feature level";
   EXPECT_EQ(update("streams.version", 0, 2), "NONE");
   EXPECT_EQ(world.image().feature_level("streams.version"), 0);
   EXPECT_EQ(update("streams.version", 1, 2),

@@ -119,7 +119,7 @@ ControllerResult<CreatePartitionsResponse> Controller::handle(const CreatePartit
     if (times > 1) respond(std::string(name), {ErrorCode::invalid_request, "Duplicate topic name."});
 
   GrownTopics grown;
-  // Schedule topics come last, because their targets may grow in the same request.
+  // Process schedule topics last, because the same request may add partitions to their target topics.
   for (const bool with_target : {false, true})
     for (const PartitionsTopic& topic : request.topics) {
       if (occurrences[topic.name] > 1 || (find_target(current, topic.name) != nullptr) != with_target) continue;

@@ -205,7 +205,7 @@ ControllerResult<CreateTopicsResponse> Controller::handle(const CreateTopicsRequ
     return created;
   };
 
-  // Schedule topics come last, because their targets may be in the same request.
+  // Process schedule topics last, because the same request may create their target topics.
   for (const bool with_target : {false, true})
     for (const CreatableTopic& topic : request.topics) {
       if (has_schedule_target(topic) != with_target) continue;

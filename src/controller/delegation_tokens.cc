@@ -14,8 +14,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr int16_t first_level_with_tokens = 14;    // 3.6-IV2
-constexpr size_t max_principal_name_bytes = 1000;  // of a principal name
+constexpr int16_t first_level_with_tokens = 14;  // 3.6-IV2
+constexpr size_t max_principal_name_bytes = 1000;
 constexpr size_t max_renewers = 100;
 
 // Both arguments must be non-negative.
@@ -44,7 +44,7 @@ protocol::DelegationTokenRecord record_of(const DelegationToken& token, int64_t 
           .unknown_tagged_fields = {}};
 }
 
-// Renew and expire requests identify a token by its HMAC. Only its owner and its renewers may send them.
+// Renew and expire requests identify a token by its HMAC. Only the token's owner and renewers may send these requests.
 result<const DelegationToken*, ErrorCode> find_token(const MetadataImage& image, ByteView hmac,
                                                      const TokenCaller& caller, const TokenConfig& config) {
   if (const ErrorCode error = check_tokens_enabled(image, config); error != ErrorCode::none) return fail(error);
@@ -103,7 +103,7 @@ ControllerResult<protocol::CreateDelegationTokenResponse> create_token(
                         .expiration_timestamp_ms = 0,
                         .token_id = new_id.to_string()};
   if (request.owner_principal_name && !request.owner_principal_name->empty()) {
-    // Token authentication always yields a User principal, so the owner must be one.
+    // Token authentication always yields a User principal, so the owner must have the principal type User.
     if (request.owner_principal_type != "User") {
       rejected.response.error_code = ErrorCode::invalid_principal_type;
       return rejected;

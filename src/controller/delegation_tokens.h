@@ -24,8 +24,8 @@ struct TokenConfig {
   std::string secret_key;  // empty: tokens are disabled
   int64_t max_lifetime_ms = 604'800'000;
   int64_t expiry_time_ms = 86'400'000;
-  // Limit on the total size of all tokens. Creating a token needs no ACL, so each owner may use only a quarter of it.
-  // Exceeding either limit returns POLICY_VIOLATION.
+  // Limit on the total size of all tokens. Creating a token needs no ACL, so each owner may use only a quarter of this
+  // limit. Exceeding the total or per-owner limit returns POLICY_VIOLATION.
   int64_t max_bytes = INT64_MAX;
 };
 [[nodiscard]] TokenConfig token_config(const metadata::ConfigMap& configs);
@@ -35,7 +35,7 @@ struct TokenCaller {
   int64_t now_ms = 0;  // wall-clock time
 };
 
-// The request specifies the owner and the renewers. The owner defaults to the caller.
+// Creates a token with the owner and renewers specified in the request. The owner defaults to the caller.
 [[nodiscard]] ControllerResult<protocol::CreateDelegationTokenResponse> create_token(
     const metadata::MetadataImage& image, const protocol::CreateDelegationTokenRequest& request,
     const TokenCaller& caller, const TokenConfig& config, const Uuid& new_id);

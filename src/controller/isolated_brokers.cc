@@ -1,6 +1,6 @@
-// Handles brokers that can reach the controller but not each other. While both lead partitions, neither can verify
-// transactions with the other or send it transaction markers, so one is fenced until the link recovers. Apache Kafka
-// has no such rule.
+// Handles partial network partitions, in which two brokers can reach the controller but not each other. While both
+// brokers lead partitions, neither can verify transactions with the other or send transaction markers to the other, so
+// the controller fences one of them until the link recovers. Apache Kafka has no such rule.
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -25,8 +25,8 @@ bool is_only_possible_leader(const MetadataImage& image, const Partition& partit
   return has_all_records(broker) && std::ranges::none_of(partition.replicas, can_take_over);
 }
 
-// Whether the partition can meet min.insync.replicas with this broker, which is isolated from `peers`, but not without
-// it.
+// Whether fencing `broker`, which is isolated from `peers`, would drop the partition below a min.insync.replicas that
+// the partition can otherwise still meet.
 bool is_needed_for_min_isr(const MetadataImage& image, const Partition& partition, int32_t broker, const Brokers& peers,
                            int32_t min_insync_replicas) {
   const auto required = std::min<int64_t>(min_insync_replicas, std::ssize(partition.replicas));
@@ -77,8 +77,9 @@ ControllerResult<std::optional<IsolatedBroker>> Controller::fence_one_isolated_b
   return outcome;
 }
 
-// The broker's port refuses connections. If it still sends heartbeats, a firewall must be rejecting them, so treat it
-// as isolated to keep it from flapping.
+// Called when the broker's port refuses connections. If the broker still sends heartbeats, it is running and a firewall
+// must be rejecting the connections. Treat the broker as isolated, so that it is not repeatedly unfenced and fenced
+// again.
 void Controller::on_broker_exited(int32_t id) {
   sessions_.expire(id);
   if (const metadata::Broker* broker = image()->find_broker(id);

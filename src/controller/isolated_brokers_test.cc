@@ -26,7 +26,7 @@ struct IsolatedBrokers : ::testing::Test {
     ASSERT_EQ(world.send(request).response.topics.at(0).error_code, protocol::ErrorCode::none);
   }
 
-  // Each second, every running broker sends a heartbeat and the controller runs its check.
+  // Each simulated second, every running broker sends a heartbeat and the controller checks for isolated brokers.
   void advance_seconds(int seconds) {
     for (int second = 0; second < seconds; ++second) {
       world.now_ms += 1000;
@@ -47,13 +47,13 @@ struct IsolatedBrokers : ::testing::Test {
 
   World world{3, 100};
   std::set<int32_t> running{1, 2, 3};
-  std::map<int32_t, std::vector<int32_t>> unreachable;    // what each broker reports
+  std::map<int32_t, std::vector<int32_t>> unreachable;    // peers that each broker reports as unreachable
   std::map<int32_t, std::vector<int32_t>> isolated_from;  // the peers listed in each heartbeat response
-  std::optional<IsolatedBroker> last_result;              // result of the last check
+  std::optional<IsolatedBroker> last_result;              // latest fence_one_isolated_broker() result
   std::vector<int32_t> fenced;                            // brokers fenced so far
 };
 
-TEST_F(IsolatedBrokers, one_end_is_fenced_until_the_link_recovers) {
+TEST_F(IsolatedBrokers, one_of_two_partitioned_brokers_is_fenced_until_the_link_recovers) {
   unreachable = {{1, {2}}, {2, {1}}};
   advance_seconds(30);
   EXPECT_THAT(fenced, ElementsAre(2));

@@ -1,5 +1,5 @@
-// The effective min.insync.replicas of a topic, and the records that must follow a change of it while eligible leader
-// replicas (KIP-966) are enabled. Pure functions of the image.
+// Computes a topic's effective min.insync.replicas, and the records that must accompany a change of that config while
+// eligible leader replicas (KIP-966) are enabled. Pure functions of the metadata image.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,8 @@
 
 namespace moldau::controller {
 
-// The topic's own value, else the cluster's dynamic default, else `fallback` (from the static configuration).
+// Returns min.insync.replicas from the topic config, else from the dynamic cluster-wide default, else `fallback` (the
+// static broker config).
 [[nodiscard]] int32_t effective_min_insync_replicas(const metadata::MetadataImage& image, std::string_view topic,
                                                     int32_t fallback);
 // The replication factor of a new topic if none is specified: min.insync.replicas + 1, so that acks=all survives the
@@ -19,11 +20,12 @@ namespace moldau::controller {
 [[nodiscard]] bool effective_unclean_leader_election(const metadata::MetadataImage& image, std::string_view topic,
                                                      bool fallback);
 
-// A record that sets the cluster's dynamic default.
+// Builds a ConfigRecord that sets the cluster-wide default of min.insync.replicas.
 [[nodiscard]] metadata::MetadataRecord cluster_min_insync_record(int32_t value);
 
-// The ELR is valid only for the min.insync.replicas under which it was recorded. If the feature is enabled, appends to
-// `records` a ClearElrRecord for each topic whose value they change, or for all topics.
+// An ELR is valid only for the min.insync.replicas under which it was recorded. If the ELR feature is enabled, appends
+// a ClearElrRecord for each topic whose min.insync.replicas is changed by `records`, or a single record for all topics
+// if the broker-level value is changed.
 void add_elr_clearing(const metadata::MetadataImage& image, metadata::MetadataRecords& records);
 
 }  // namespace moldau::controller

@@ -26,7 +26,8 @@ class MutationQuota {
       : bucket_(std::move(bucket)), options_(options), now_us_(now_us), is_strict_(is_strict) {}
 
   // Charges for created or deleted partitions. In strict mode, returns THROTTLING_QUOTA_EXCEEDED once the quota is
-  // exhausted, and the caller must not make the change. Older clients are only throttled afterwards.
+  // exhausted, and the caller must not make the change. In permissive mode (older API versions), the change is allowed
+  // and the client is throttled afterward.
   [[nodiscard]] std::optional<metadata::ApiError> charge(size_t partitions);
   // The throttle time to return in the response.
   [[nodiscard]] int32_t throttle_time_ms() const { return throttle_time_ms_; }
@@ -43,7 +44,7 @@ class MutationQuotas {
  public:
   explicit MutationQuotas(quotas::Window window) : burst_s_(window.mutation_burst_s()) {}
 
-  // `requester`: null for nodes, which have no quota.
+  // Returns the quota for one request. `requester` is null for requests from other nodes, which have no quota.
   [[nodiscard]] MutationQuota of(const Requester* requester, const quotas::ClientQuotas& quotas, int64_t now_ms,
                                  bool is_strict);
 

@@ -12,12 +12,12 @@
 
 namespace moldau::controller {
 
-// The directory of a new replica: the broker's directory if it has only one; else unassigned, and the broker chooses
-// (KIP-858).
+// Returns the log directory for a new replica: the broker's directory if the broker has only one. Otherwise the
+// directory is unassigned, and the broker chooses it later (KIP-858).
 [[nodiscard]] Uuid default_directory(const metadata::MetadataImage& image, int32_t broker);
 
-// Creates a partition with these replicas. The active ones form the ISR; the first of them leads. Null if none is
-// active.
+// Creates a partition with these replicas. The replicas on active brokers form the ISR, and the first ISR member
+// becomes the leader. Returns null if no replica is on an active broker.
 [[nodiscard]] std::optional<metadata::Partition> new_partition(const metadata::MetadataImage& image, int32_t index,
                                                                std::vector<int32_t> replicas);
 

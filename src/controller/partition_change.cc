@@ -24,9 +24,9 @@ struct Target {
   bool is_unclean = false;
 };
 
-// A reassignment completes once the adding replicas are in the ISR, so an offline retained replica does not block it
-// (KAFKA-19975). If it lowers the replication factor, completing could shrink the ISR, so it waits for all target
-// replicas.
+// A reassignment completes once the adding replicas are in the ISR, so a retained replica that is offline does not
+// block completion (KAFKA-19975). A reassignment that lowers the replication factor waits for all target replicas,
+// because completing earlier could shrink the ISR.
 void complete_reassignment(Target& target) {
   const Assignment& current = target.assignment;
   if (current.adding.empty() && current.removing.empty()) return;
@@ -122,7 +122,8 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
   target.is_unclean = true;
 }
 
-// Also removes the new leader from the target ELR.
+// Writes the election result to `record`. A leader elected from the ELR is also moved from the target ELR to the target
+// ISR.
 void write_leader(const Partition& partition, Target& target, protocol::PartitionChangeRecord& record) {
   if (target.leader == partition.leader) {
     // Setting the leader bumps the leader epoch, which fences fetches from the removed replicas.

@@ -1,4 +1,5 @@
-// Applies an event to the partitions of an image, with each topic's own rules; see partition_change.h.
+// PartitionUpdater applies an event to the partitions of a metadata image, using each topic's min.insync.replicas and
+// unclean.leader.election.enable; see partition_change.h.
 #pragma once
 
 #include <utility>
@@ -43,7 +44,7 @@ class PartitionSweep {
       }
     }
   }
-  // Applies the event to one partition. Null if it changes nothing.
+  // Applies the event to one partition. Returns null if the event changes nothing.
   [[nodiscard]] std::optional<metadata::MetadataRecord> change(const metadata::Topic& topic,
                                                                const metadata::Partition& partition,
                                                                const PartitionEvent& event) {

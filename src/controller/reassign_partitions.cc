@@ -1,7 +1,7 @@
 // AlterPartitionReassignments (KIP-455, KIP-860): starts and cancels partition reassignments.
 //
-// During a reassignment, a partition has both its old and new replicas. partition_change.cc removes the old ones once
-// the new ones are in sync.
+// During a reassignment, a partition has both its old and new replicas. partition_change.cc removes the old replicas
+// once the new replicas are in the ISR.
 #include <fmt/format.h>
 
 #include <algorithm>

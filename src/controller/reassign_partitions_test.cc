@@ -10,7 +10,7 @@ using protocol::ErrorCode;
 
 class MoveWorld : public World {
  public:
-  // Topic "t" on brokers 1 and 2; brokers 3 and 4 are free.
+  // Topic "t" on brokers 1 and 2; brokers 3 and 4 have no replicas.
   MoveWorld() : World(4) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back({"t", -1, -1, {{0, {1, 2}, {}}}, {}, {}});
@@ -75,7 +75,7 @@ TEST(Reassignment, lowering_replication_factor_waits_for_all_target_replicas) {
   EXPECT_EQ(world.propose({1, 2, 3}), ErrorCode::none);
   world.shut_down(2);
   EXPECT_EQ(world.move(ids({1, 2})), ErrorCode::none);
-  EXPECT_EQ(world.partition("t").removing_replicas, ids({3})) << "the ISR would shrink to one";
+  EXPECT_EQ(world.partition("t").removing_replicas, ids({3})) << "completing now would shrink the ISR to one replica";
 }
 
 TEST(Reassignment, bumps_leader_epoch_when_a_follower_is_removed) {

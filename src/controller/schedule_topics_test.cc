@@ -1,4 +1,4 @@
-// The rules of metadata/config/schedule_rules.h, through the controller's requests.
+// Tests the schedule topic rules of metadata/config/schedule_rules.h through controller requests.
 #include <gmock/gmock.h>
 
 #include "controller/world_for_test.h"
@@ -12,7 +12,7 @@ class ScheduleTopics : public ::testing::Test {
  protected:
   using ApiError = metadata::ApiError;
   using ErrorCode = protocol::ErrorCode;
-  using Settings = std::map<std::string, std::optional<std::string>>;  // null deletes
+  using Settings = std::map<std::string, std::optional<std::string>>;  // a null value deletes the config
   static constexpr const char* target = "moldau.schedule.target";
   static constexpr const char* delay = "moldau.schedule.delay.ms";
   static constexpr const char* marker = "max.compaction.lag.ms";
@@ -37,7 +37,7 @@ class ScheduleTopics : public ::testing::Test {
   ApiError create(const std::string& name, const Settings& settings, int32_t partitions = 1, int16_t factor = 1) {
     return error_of(world.send(creation(name, settings, partitions, factor)).response.topics.at(0));
   }
-  // Returns the result of the last topic.
+  // Alters the configs of all given topics in one request, and returns the last topic's result.
   template <class Request = protocol::IncrementalAlterConfigsRequest>
   ApiError alter_all(const std::map<std::string, Settings>& topics) {
     Request request;

@@ -1,5 +1,5 @@
-// Sessions: tracks each broker's last heartbeat and applied metadata offset (KIP-631). Kept in memory only, so a new
-// active controller starts fresh sessions.
+// BrokerSessions: tracks each broker's last heartbeat and applied metadata offset (KIP-631). Kept in memory only, so a
+// new active controller starts fresh sessions.
 //
 // Owned by the controller. Times are monotonic milliseconds.
 #pragma once
@@ -17,15 +17,16 @@ class Sessions {
   // `local_broker` is the broker in this process. Once it has registered, its session never expires.
   Sessions(int32_t local_broker, int64_t timeout_ms) : local_broker_(local_broker), timeout_ms_(timeout_ms) {}
 
-  // Starts a full session for a broker that a previous controller unfenced.
+  // Starts a session with a full timeout for a broker that a previous controller unfenced.
   void begin(int32_t broker, int64_t now_ms);
-  // The broker registered. Replaces the session of any previous incarnation.
+  // Starts a session for a broker that has just registered, replacing the session of any previous incarnation.
   void registered(int32_t broker, int64_t now_ms);
   void heartbeat(int32_t broker, int64_t now_ms, Offset applied);
 
-  // The broker closed its connection. Until its next heartbeat, another incarnation may register with its id.
+  // Records that the broker closed its connection. Until the broker's next heartbeat, another incarnation may register
+  // with the same id.
   void mark_disconnected(int32_t broker);
-  // The broker's process is gone.
+  // Expires the session immediately. Called when the broker's process has exited.
   void expire(int32_t broker);
 
   [[nodiscard]] bool has_expired(int32_t broker, int64_t now_ms) const;
@@ -38,7 +39,8 @@ class Sessions {
 
   // The metadata offset that the broker has applied; no_offset before its first heartbeat.
   [[nodiscard]] Offset applied(int32_t broker) const;
-  // For a broker in controlled shutdown: the last offset of the records that moved leadership away from it.
+  // For a broker in controlled shutdown, stores the offset of the last record that moved a leadership away from the
+  // broker.
   void set_shutdown_offset(int32_t broker, Offset last_offset) { sessions_[broker].shutdown_offset = last_offset; }
   [[nodiscard]] std::optional<Offset> shutdown_offset(int32_t broker) const;
 

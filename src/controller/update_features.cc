@@ -129,7 +129,8 @@ ControllerResult<protocol::UpdateFeaturesResponse> Controller::handle(const Upda
   for (const auto& entry : request.feature_updates) {
     last_index[entry.feature] = updates.size();
     updates.push_back({entry.feature, entry.max_version_level, upgrade_type_of(entry, context.version)});
-    // An unknown feature fails the request below, and no other feature depends on it.
+    // Unknown features can be left out of `proposed`: they fail the request below, and no other feature depends on
+    // them.
     if (entry.feature == metadata::kraft_version_feature || metadata::find_feature(entry.feature) == nullptr) continue;
     if (entry.max_version_level > 0) {
       proposed.insert_or_assign(entry.feature, entry.max_version_level);

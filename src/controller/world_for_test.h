@@ -21,8 +21,8 @@ using metadata::MetadataRecords;
 
 inline Uuid id_of(int64_t number) { return {number * 7919, number + 1000}; }
 
-// A controller with its log. Records are appended and replayed immediately. The controller's process is also broker 1,
-// unless it gets another node id.
+// A controller with its metadata log. Records are appended and replayed immediately. With the default `controller_id`,
+// the controller and broker 1 form a combined node.
 class World {
  public:
   explicit World(int32_t brokers = 1, int32_t controller_id = 1) : controller_id_(controller_id) {
