@@ -1,11 +1,11 @@
 // CoordinatorHost: performs a coordinator's I/O for one partition of its internal topic, during one leader epoch.
 //
-// The coordinator itself (Machine) is a state machine without I/O; groups::CoordinatorShard documents the interface.
-// The host replays the log into it, passes it requests, appends its records, reports the append results, delivers its
-// responses, and runs its timer.
+// The coordinator itself (StateMachine) is a state machine without I/O; groups::CoordinatorShard documents the
+// interface. The host replays the log into the state machine, passes requests to it, appends its records, reports the
+// append results, delivers its responses, and runs its timer. Kafka's closest equivalent is CoordinatorRuntime.
 //
 // A host is unloaded when its leader epoch ends. All further requests get NOT_COORDINATOR, and nothing more is written.
-// The next epoch gets a new host, which reloads the log, because another leader may have written to it in between.
+// The next epoch gets a new host, which reloads the log, because another leader may have appended records in between.
 //
 // Runs on the partition's owning shard.
 #pragma once
@@ -22,23 +22,24 @@
 
 namespace moldau::coordinators {
 
-template <class Machine>
+template <class StateMachine>
 class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarget {
  public:
-  using Call = typename Machine::Call;
-  using Request = typename Machine::Request;
-  using Response = typename Machine::Response;
-  using Output = typename Machine::Output;
+  using Call = typename StateMachine::Call;
+  using Request = typename StateMachine::Request;
+  using Response = typename StateMachine::Response;
+  using Output = typename StateMachine::Output;
   // Encodes an append as a record batch.
-  using Encode = EpochAppends::Batch (*)(const typename Machine::Append& append, int64_t now_ms);
+  using Encode = EpochAppends::Batch (*)(const typename StateMachine::Append& append, int64_t now_ms);
   // An event that is not a request, such as a deleted topic.
-  using Event = std::function<Output(Machine&, int64_t now_ms)>;
-  // Performs an output's side effects other than appends and responses. Their results come back as events.
+  using Event = std::function<Output(StateMachine&, int64_t now_ms)>;
+  // Performs the side effects that the state machine requests other than appends and responses, such as writing
+  // transaction markers. The results are reported back to the state machine as events.
   using Perform = std::function<void(Output& output)>;
 
   // `factory` creates a fresh state machine for each load attempt.
   CoordinatorHost(runtime::Environment& environment, replicas::Partition& partition, int64_t commit_timeout_ms,
-                  Encode encode, std::function<Machine()> factory, Perform perform = nullptr)
+                  Encode encode, std::function<StateMachine()> factory, Perform perform = nullptr)
       : environment_(environment),
         partition_(partition),
         encode_(encode),
@@ -53,7 +54,8 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
     if (timer_ != runtime::no_timer) runtime::Shard::current().cancel(timer_);
   }
 
-  // Loads the log in the background, retrying on failure. Until then, requests get COORDINATOR_LOAD_IN_PROGRESS.
+  // Loads the log in the background, retrying on failure. Until loading completes, requests get
+  // COORDINATOR_LOAD_IN_PROGRESS.
   void start() { background_.spawn(load()); }
   // Completes all pending requests and stops the background work. Do not call submit() or handle() afterward.
   [[nodiscard]] runtime::task<void> stop();
@@ -63,7 +65,7 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   // Passes an event to the state machine, deferring it until loading completes.
   void handle(Event event);
 
-  [[nodiscard]] const Machine& machine() const { return machine_; }
+  [[nodiscard]] const StateMachine& machine() const { return machine_; }
   [[nodiscard]] replicas::Partition& partition() { return partition_; }
 
  private:
@@ -87,8 +89,8 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   }
   void begin_uncommitted() override { loaded_uncommitted_ = machine_.begin_uncommitted(); }
 
-  // The trusted clock's time when the host was created, advanced by the monotonic clock, so that a jump of the wall
-  // clock expires neither sessions nor offsets.
+  // The coordinator's current time: the log's expiration clock when the host was created, plus the monotonic time
+  // elapsed since. A wall clock jump therefore expires neither sessions nor offsets.
   [[nodiscard]] int64_t now_ms() const {
     return started_ms_ + (runtime::Shard::current().now_us() - started_us_) / 1000;
   }
@@ -102,9 +104,9 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   runtime::Environment& environment_;
   replicas::Partition& partition_;
   const Encode encode_;
-  const std::function<Machine()> factory_;
+  const std::function<StateMachine()> factory_;
   const Perform perform_;
-  Machine machine_;
+  StateMachine machine_;
   EpochAppends appends_;
   int64_t started_ms_;
   int64_t started_us_;
@@ -121,8 +123,8 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   runtime::Scope background_;
 };
 
-template <class Machine>
-runtime::task<void> CoordinatorHost<Machine>::load() {
+template <class StateMachine>
+runtime::task<void> CoordinatorHost<StateMachine>::load() {
   constexpr int64_t max_backoff_ms = 60'000;
   runtime::Shard& shard = runtime::Shard::current();
   for (int64_t backoff_ms = 100; !is_unloaded_; backoff_ms = std::min(backoff_ms * 2, max_backoff_ms)) {
@@ -143,17 +145,17 @@ runtime::task<void> CoordinatorHost<Machine>::load() {
   }
 }
 
-template <class Machine>
-void CoordinatorHost<Machine>::finish_loading(const ReplayedLog& replayed) {
+template <class StateMachine>
+void CoordinatorHost<StateMachine>::finish_loading(const ReplayedLog& replayed) {
   is_loaded_ = true;
   if (loaded_uncommitted_) appends_.expect_commit(*loaded_uncommitted_, replayed.end);
   process_output(machine_.finish_loading(now_ms()));
   for (const Event& event : std::exchange(deferred_events_, {})) process_output(event(machine_, now_ms()));
 }
 
-template <class Machine>
-runtime::task<typename Machine::Response> CoordinatorHost<Machine>::submit(Call call, Request request) {
-  (void)appends_.is_current();  // unloads a deposed coordinator, which then rejects the request
+template <class StateMachine>
+runtime::task<typename StateMachine::Response> CoordinatorHost<StateMachine>::submit(Call call, Request request) {
+  (void)appends_.is_current();  // If leadership was lost, this unloads the coordinator, which then rejects the request.
   call.token = next_token_++;
   Waiter waiter;
   pending_.emplace(call.token, &waiter);
@@ -162,30 +164,30 @@ runtime::task<typename Machine::Response> CoordinatorHost<Machine>::submit(Call 
   co_return std::move(*waiter.response);
 }
 
-template <class Machine>
-void CoordinatorHost<Machine>::handle(Event event) {
+template <class StateMachine>
+void CoordinatorHost<StateMachine>::handle(Event event) {
   if (is_loaded_)
     process_output(event(machine_, now_ms()));
   else
     deferred_events_.push_back(std::move(event));
 }
 
-template <class Machine>
-void CoordinatorHost<Machine>::unload() {
+template <class StateMachine>
+void CoordinatorHost<StateMachine>::unload() {
   is_unloaded_ = true;
   unloaded_.notify_all();
   process_output(machine_.unload());
 }
 
-template <class Machine>
-runtime::task<void> CoordinatorHost<Machine>::stop() {
+template <class StateMachine>
+runtime::task<void> CoordinatorHost<StateMachine>::stop() {
   unload();
   co_await appends_.stop();
   co_await background_.join();
 }
 
-template <class Machine>
-void CoordinatorHost<Machine>::process_output(Output output) {
+template <class StateMachine>
+void CoordinatorHost<StateMachine>::process_output(Output output) {
   for (auto& reply : output.replies) {
     const auto waiter = pending_.find(reply.token);
     MOLDAU_ASSERT_MSG(waiter != pending_.end(), "the coordinator responded to a request twice");
@@ -193,8 +195,8 @@ void CoordinatorHost<Machine>::process_output(Output output) {
     waiter->second->completed.notify_all();
     pending_.erase(waiter);
   }
-  // Use the wall clock, not now_ms(): the log checks timestamps against it (message.timestamp.after.max.ms), and it may
-  // have been set back since the host was created.
+  // Timestamp the records with the wall clock, not now_ms(). The log validates timestamps against the wall clock
+  // (message.timestamp.after.max.ms), which may have been set back since the host was created.
   std::vector<EpochAppends::Batch> batches;
   for (const auto& append : output.appends) batches.push_back(encode_(append, environment_.wall_clock_ms()));
   appends_.write(std::move(batches));
@@ -202,11 +204,12 @@ void CoordinatorHost<Machine>::process_output(Output output) {
   arm_timer();
 }
 
-template <class Machine>
-void CoordinatorHost<Machine>::arm_timer() {
+template <class StateMachine>
+void CoordinatorHost<StateMachine>::arm_timer() {
   runtime::Shard& shard = runtime::Shard::current();
   const std::optional<int64_t> deadline_ms = is_unloaded_ ? std::nullopt : machine_.next_deadline();
-  if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;  // its tick re-arms it
+  // Keep a timer that fires no later than the new deadline; on_timer() then re-arms it.
+  if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;
   if (timer_ != runtime::no_timer) shard.cancel(std::exchange(timer_, runtime::no_timer));
   if (!deadline_ms) return;
   timer_deadline_ms_ = *deadline_ms;
@@ -214,8 +217,8 @@ void CoordinatorHost<Machine>::arm_timer() {
   timer_ = shard.call_at(shard.now_us() + wait_ms * 1000, [this] { on_timer(); });
 }
 
-template <class Machine>
-void CoordinatorHost<Machine>::on_timer() {
+template <class StateMachine>
+void CoordinatorHost<StateMachine>::on_timer() {
   constexpr int64_t stall_threshold_ms = 500;
   timer_ = runtime::no_timer;
   // If the process stalled, heartbeats may still be unread in the sockets. Allow time to process them before expiring

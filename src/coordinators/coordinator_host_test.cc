@@ -22,9 +22,9 @@ using server::TestBroker;
 using ::testing::ElementsAre;
 
 struct EchoStats {
-  int machines = 0;                  // one per load attempt
+  int machines = 0;                  // state machines created, one per load attempt
   std::vector<std::string> records;  // replayed keys; uncommitted keys end in "?"
-  int committed = 0;                 // appends
+  int committed = 0;                 // number of committed appends
 };
 
 // Appends each key of a request as a separate batch, and responds once the last is committed.
@@ -294,7 +294,7 @@ TEST(CoordinatorHost, can_be_stopped_while_loading) {
   });
 }
 
-// Kafka wrote these formats before 0.11. They must not block loading.
+// Kafka wrote magic 0 and 1 messages before version 0.11. Such messages must not block loading.
 TEST(CoordinatorHost, loads_past_legacy_messages) {
   with_partition([](HostWorld& world) -> task<void> {
     const std::string value(100'000, 'x');

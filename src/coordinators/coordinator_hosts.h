@@ -17,13 +17,13 @@
 
 namespace moldau::coordinators {
 
-template <class Machine>
+template <class StateMachine>
 class CoordinatorHosts {
  public:
-  using Host = CoordinatorHost<Machine>;
-  using Call = typename Machine::Call;
-  using Request = typename Machine::Request;
-  using Response = typename Machine::Response;
+  using Host = CoordinatorHost<StateMachine>;
+  using Call = typename StateMachine::Call;
+  using Request = typename StateMachine::Request;
+  using Response = typename StateMachine::Response;
   using Result = result<Response, protocol::ErrorCode>;
   using ByPartition = std::unordered_map<int32_t, std::unique_ptr<Host>>;
 
@@ -47,8 +47,9 @@ class CoordinatorHosts {
     const auto host = local_hosts().find(partition);
     return host == local_hosts().end() ? nullptr : host->second.get();
   }
-  // The error for a partition without a local coordinator. The metadata, and thus FindCoordinator, names the new leader
-  // before its log is open; clients must then retry here rather than rediscover the coordinator.
+  // Returns the error for a partition without a local coordinator. The metadata, and thus FindCoordinator, names the
+  // new leader before its log is open. In that window, COORDINATOR_LOAD_IN_PROGRESS makes clients retry on this broker
+  // instead of rediscovering the coordinator.
   [[nodiscard]] protocol::ErrorCode no_coordinator_error(int32_t partition) const {
     const metadata::Topic* topic = replicas_.shards.of(runtime::Shard::current()).image->find_topic(topic_);
     const metadata::Partition* state = topic == nullptr ? nullptr : topic->find(partition);

@@ -16,7 +16,7 @@ namespace moldau::coordinators {
 [[nodiscard]] int32_t coordinator_partition_of(const metadata::MetadataImage& image, std::string_view topic,
                                                std::string_view id);
 
-// The leader of that partition; null if it has none.
+// The leader of the partition that `id` hashes to; null if the topic does not exist or the partition has no leader.
 [[nodiscard]] const metadata::Broker* coordinator_of(const metadata::MetadataImage& image, std::string_view topic,
                                                      std::string_view id);
 

@@ -10,7 +10,7 @@ namespace moldau::coordinators {
 using protocol::ErrorCode;
 using runtime::task;
 
-// How often a commit wait checks for timeouts and shutdown.
+// How often wait_for_commits() wakes up to check for timeouts and shutdown.
 static constexpr int64_t check_interval_us = 500'000;
 
 static int64_t now_us() { return runtime::Shard::current().now_us(); }

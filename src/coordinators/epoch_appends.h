@@ -27,7 +27,7 @@ class EpochAppends {
   class Listener {
    public:
     virtual void on_committed(Id id) = 0;
-    // Neither this batch nor a later one was written.
+    // Neither this batch nor any later batch was written.
     virtual void on_failed(Id id, protocol::ErrorCode error) = 0;
     // The batch is in the log but was not committed within the timeout. It may still be committed later.
     virtual void on_timed_out(Id id) = 0;
@@ -41,13 +41,13 @@ class EpochAppends {
   // Binds to the partition's current leader epoch.
   EpochAppends(replicas::Partition& partition, Listener& listener, int64_t commit_timeout_ms);
 
-  // The listener may be called before this returns.
+  // Queues the batches for appending. The listener may be called before this returns.
   void write(std::vector<Batch> batches);
   // Notifies the listener once the log is committed up to `end`. Used for records from earlier epochs.
   void expect_commit(Id id, Offset end);
   // Whether this node still leads the partition in this epoch. If not, the listener is notified before this returns.
   [[nodiscard]] bool is_current();
-  // Returns within a second, even if followers are stalled. The listener is not called again.
+  // Stops appending, and returns within a second even if followers are stalled. The listener is not called again.
   [[nodiscard]] runtime::task<void> stop();
 
  private:

@@ -95,7 +95,7 @@ void GroupCoordinators::topics_deleted(ReplicaShard& shard, std::span<const meta
 }
 
 task<void> GroupCoordinators::stop() {
-  is_stopped_ = true;  // a metadata update may still make this node a leader
+  is_stopped_ = true;  // Set first, so that a concurrent metadata update cannot start another coordinator.
   co_await hosts_.stop_all();
   co_await operations_.on_all([](ShareStateOperations& operations) { return operations.tasks.join(); });
 }
@@ -128,7 +128,7 @@ task<void> GroupCoordinators::for_each_share_partition(const std::string& group,
 task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState command) {
   ShareStateOperations& operations = operations_.of(runtime::Shard::current());
   const auto [entry, is_first] = operations.initializing.emplace(command.group, epoch);
-  if (!is_first) co_return;  // the group retries later
+  if (!is_first) co_return;  // an initialization is already in progress; the group coordinator retries later
   const auto find_host = [&] {
     Hosts::Host* const host = hosts_.find(partition);
     return host != nullptr && host->partition().leader_epoch() == epoch.value() ? host : nullptr;

@@ -67,7 +67,8 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<Hosts::Result> verify_and_submit(int32_t partition, groups::Call call,
                                                                groups::TransactionalCommit commit);
 
-  // First waits for any pending state deletion of a former group with this name, which would delete the new offsets.
+  // Adds topics to a share group. First waits for any pending state deletion of a former group with the same id,
+  // because that deletion would otherwise also remove the new offsets.
   [[nodiscard]] runtime::task<Hosts::Result> add_share_topics(groups::Call call,
                                                               groups::ShareGroupTopicsRequest request);
 
@@ -88,7 +89,7 @@ class GroupCoordinators final : public replicas::Subscriber {
     runtime::Mutex queue;
     size_t requests = 0;
     runtime::Signal completed;
-    std::set<std::pair<std::string, LeaderEpoch>> initializing;  // groups
+    std::set<std::pair<std::string, LeaderEpoch>> initializing;  // group id and coordinator epoch
     std::multiset<std::string> erasing;
     runtime::Signal erased;
   };

@@ -1,4 +1,4 @@
-// Node-level consumer group tests for client and timing behavior.
+// Single-node tests of the group coordinators during startup and process pauses.
 #include "coordinators/group_coordinators.h"
 
 #include "protocol/messages/consumer_group_heartbeat_request.h"
@@ -24,7 +24,8 @@ task<protocol::FindCoordinatorResponse> find_coordinator(TestBroker& broker, std
   return broker.send<protocol::FindCoordinatorResponse>(request);
 }
 
-// Retries until the coordinator has loaded. No other error may occur, because clients treat it as fatal.
+// Retries until the coordinator has loaded. No error other than COORDINATOR_LOAD_IN_PROGRESS may occur, because clients
+// would treat it as fatal.
 task<ConsumerGroupHeartbeatResponse> join(TestBroker& broker, ConsumerGroupHeartbeatRequest request) {
   (void)co_await find_coordinator(broker, request.group_id);
   while (true) {

@@ -11,7 +11,7 @@ using protocol::ControlRecordType;
 using protocol::ErrorCode;
 using runtime::task;
 
-// Kept small, because a new leader loads all its partitions concurrently.
+// The read size is kept small, because a new leader loads all its partitions concurrently.
 static constexpr uint32_t replay_read_bytes = 256 << 10;
 
 static void replay_marker(const protocol::RecordBatchHeader& header, const protocol::Record& record,
@@ -53,7 +53,7 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
     const Offset before = next;
     protocol::BatchCursor batches(buffer);
     while (true) {
-      if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();  // batches may be compressed
+      if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();  // decompressing batches can be slow
       if (is_canceled) co_return replayed;
       const auto batch = batches.next();
       if (!batch) co_return fail(storage::Error(ErrorCode::corrupt_message, batch.error().message));
@@ -70,7 +70,8 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
         replayed.records += replay_batch(*converted, target);
       else
         co_return fail(storage::Error(ErrorCode::corrupt_message,
-                                      fmt::format("the batch before offset {}: {}", next, converted.error().message)));
+                                      fmt::format("cannot convert the legacy batch that ends before offset {}: {}",
+                                                  next, converted.error().message)));
     }
     if (next == before)
       co_return fail(storage::Error(ErrorCode::corrupt_message, fmt::format("no complete batch at offset {}", next)));

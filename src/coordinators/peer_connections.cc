@@ -19,7 +19,7 @@ task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnect
   const std::optional<runtime::Address> address = inter_broker_address(replicas_, broker);
   if (!address) co_return fail(fmt::format("broker {} has no address", broker));
   Connections& local = connections_.of(runtime::Shard::current());
-  // Per broker, so that an unreachable broker does not block others.
+  // Lock per broker, so that an unreachable broker does not block connections to other brokers.
   const auto lock = co_await local.connecting.lock(broker);
   if (is_stopped_) co_return fail(std::string("the node is shutting down"));
   const auto entry = local.by_address.find(address->to_string());

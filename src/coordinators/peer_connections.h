@@ -1,6 +1,6 @@
 // PeerConnections: the coordinators' inter-broker connections, one per broker and shard.
 //
-// Call stop() before it is destroyed.
+// Call stop() before destroying this object.
 #pragma once
 
 #include <atomic>
@@ -31,10 +31,11 @@ class PeerConnections {
     if (!response) co_return fail(response.error().message);
     co_return std::move(response->message);
   }
-  // For a caller that must know whether its request was sent, or needs the records of a response.
+  // Returns the connection to a broker, opening it if necessary, or an error message. Use instead of send() if the
+  // caller must know whether its request was sent, or needs the record batches of a response.
   [[nodiscard]] runtime::task<result<std::shared_ptr<client::BrokerConnection>, std::string>> connect(int32_t broker);
   // Records a per-partition or per-key error code from this broker. After repeated not-leader or not-coordinator
-  // errors, the next request reconnects.
+  // errors, the next request reconnects, in case the connection leads to the wrong node.
   void record_result(int32_t broker, protocol::ErrorCode error);
   // Closes the connections. In-flight and later requests fail.
   [[nodiscard]] runtime::task<void> stop();

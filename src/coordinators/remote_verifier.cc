@@ -20,8 +20,8 @@ static constexpr int16_t first_inter_broker_version = 4;  // earlier versions ar
 
 namespace {
 
-// Adds a verification to the request. Returns false if it must wait for the next request, because each transactional id
-// may appear only once, with one producer id and epoch.
+// Adds a verification to the request. Returns false if the verification must wait for the next request, because each
+// transactional id may appear only once per request, with one producer id and epoch.
 bool add_to(AddPartitionsToTxnRequest& request, const Participation& participation) {
   const bool verify_only = participation.client != TransactionSupport::adds_partition;
   auto transaction = std::ranges::find(request.transactions, participation.transactional_id,
@@ -49,7 +49,7 @@ bool add_to(AddPartitionsToTxnRequest& request, const Participation& participati
 }
 
 ErrorCode error_of(const AddPartitionsToTxnResponse& response, const Participation& participation) {
-  // This error is about the broker's permissions, not the client's.
+  // CLUSTER_AUTHORIZATION_FAILED concerns this broker's permissions, so it must not be passed on to the client.
   if (response.error_code == ErrorCode::cluster_authorization_failed) return ErrorCode::invalid_txn_state;
   if (response.error_code != ErrorCode::none) return response.error_code;
   for (const auto& transaction : response.results_by_transaction) {
@@ -113,7 +113,7 @@ class RemoteVerifier::Peer {
 task<void> RemoteVerifier::Peer::send_all() {
   is_sending_ = true;
   while (!pending_.empty()) {
-    co_await runtime::yield();  // batch all partitions of one Produce request
+    co_await runtime::yield();  // let the other partitions of the same Produce request join this batch
     AddPartitionsToTxnRequest request;
     Verifications in_flight, deferred;
     for (Verification* verification : std::exchange(pending_, {}))

@@ -4,7 +4,7 @@
 // Each shard has its own connections, with one request in flight per broker. Verifications that arrive meanwhile are
 // batched into the next request.
 //
-// Owned by the node. Call stop() before it is destroyed.
+// Owned by the node. Call stop() before destroying this object.
 #pragma once
 
 #include <functional>

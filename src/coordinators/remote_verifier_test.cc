@@ -31,7 +31,7 @@ Participation make_participation(std::string transactional_id, int32_t partition
           .client = client};
 }
 
-// The coordinator at the other end of the connection.
+// A fake transaction coordinator that records requests and returns the configured errors.
 struct Script {
   std::vector<AddPartitionsToTxnRequest> requests;
   ErrorCode partition_error = ErrorCode::none;

@@ -40,7 +40,8 @@ static StateResult state_error(ErrorCode error, std::string message = "") {
   return {.error = error, .message = std::move(message), .state = {}};
 }
 
-// A coordinator that does not respond within share.coordinator.write.timeout.ms is stalled or isolated.
+// Shortens the request timeout, because a share coordinator that does not respond within
+// share.coordinator.write.timeout.ms is stalled or unreachable.
 static client::ConnectionOptions with_short_timeout(client::ConnectionOptions options, int32_t write_timeout_ms) {
   constexpr int64_t network_margin_ms = 1'000;
   options.request_timeout_ms = write_timeout_ms + network_margin_ms;
@@ -96,7 +97,7 @@ void ShareCoordinators::topics_deleted(ReplicaShard& shard, std::span<const meta
 }
 
 task<void> ShareCoordinators::stop() {
-  is_stopped_ = true;  // a metadata update may still make this node a leader
+  is_stopped_ = true;  // Set first, so that a concurrent metadata update cannot start another coordinator.
   co_await hosts_.stop_all();
   co_await peers_.stop();
   co_await background_.on_all([](runtime::Scope& tasks) { return tasks.join(); });
@@ -201,8 +202,9 @@ task<std::optional<int64_t>> ShareCoordinators::end_offset(std::string name, int
   co_return outcome.error_code == ErrorCode::none ? std::optional(outcome.offset) : std::nullopt;
 }
 
-// There is no API for this, but any acknowledgement makes the leader load the share-partition state. This
-// acknowledgement is a no-op, because its member has acquired no records.
+// Makes a remote partition leader load the share-partition state and write its pending dead letters. No API does this
+// directly, but any ShareAcknowledge triggers the load. The acknowledgement sent here is a no-op, because its member
+// has acquired no records.
 static task<void> wake_remotely(PeerConnections& peers, int32_t leader, share::StateKey key) {
   protocol::ShareFetchRequest open;
   open.group_id = key.group;

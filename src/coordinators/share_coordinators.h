@@ -1,7 +1,7 @@
 // ShareCoordinators: this node's share coordinators (KIP-932), one for each partition of __share_group_state that it
 // leads. Also routes requests to share coordinators on other brokers.
 //
-// Owned by the node. Call stop() before it is destroyed.
+// Owned by the node. Call stop() before destroying this object.
 #pragma once
 
 #include <atomic>
@@ -34,7 +34,7 @@ class ShareCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<share::StateResult> submit_local(security::Authorized access,
                                                                share::StateRequest request);
 
-  // Shared with the dead-letter writer, whose requests must also fail once stop() is called.
+  // The inter-broker connections. The dead-letter writer shares them, so that stop() fails its requests too.
   [[nodiscard]] PeerConnections& peers() { return peers_; }
   [[nodiscard]] const CreateTopic& topic_creator() const { return create_topic_; }
   [[nodiscard]] const replicas::Replicas& local_replicas() const { return replicas_; }

@@ -68,7 +68,7 @@ task<void> TransactionCoordinators::resigned(ReplicaShard&, Partition& partition
 }
 
 task<void> TransactionCoordinators::stop() {
-  is_stopped_ = true;  // a metadata update may still make this node a leader
+  is_stopped_ = true;  // Set first, so that a concurrent metadata update cannot start another coordinator.
   co_await hosts_.stop_all();
   co_await peers_.stop();
   co_await sending_.on_all([](runtime::Scope& sending) { return sending.join(); });
@@ -113,7 +113,7 @@ task<TransactionResponse> TransactionCoordinators::route(std::string transaction
     const auto* outcome = response ? std::get_if<transactions::TransactionResult>(&*response) : nullptr;
     if (outcome == nullptr || !outcome->needs_producer_id) co_return response;
     if (std::holds_alternative<transactions::InitProducer>(request) && alarm >= AlarmLevel::no_new_ids)
-      co_return fail(ErrorCode::coordinator_load_in_progress);  // every client retries
+      co_return fail(ErrorCode::coordinator_load_in_progress);  // all clients retry on this error
     MOLDAU_CO_TRY(call.new_producer_id, co_await services_.new_producer_id());
   }
 }
@@ -169,7 +169,7 @@ static WriteTxnMarkersRequest request_for(const Markers& markers, const Partitio
 static bool is_marker_done(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
-    case ErrorCode::invalid_producer_epoch:  // a newer producer epoch has already ended the transaction there
+    case ErrorCode::invalid_producer_epoch:  // a newer producer epoch has already ended the transaction
     case ErrorCode::unsupported_version:
     case ErrorCode::unsupported_for_message_format:
       return true;

@@ -1,9 +1,9 @@
 // TransactionCoordinators: this node's transaction coordinators, one for each partition of __transaction_state that it
 // leads. Sends WriteTxnMarkers to the leaders of a transaction's partitions.
 //
-// It is also the node's TransactionVerifier, routing each verification to a local or remote coordinator.
+// This class is also the node's TransactionVerifier, routing each verification to a local or remote coordinator.
 //
-// Owned by the node. Call stop() before it is destroyed.
+// Owned by the node. Call stop() before destroying this object.
 #pragma once
 
 #include <atomic>

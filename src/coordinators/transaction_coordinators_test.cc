@@ -158,7 +158,7 @@ task<void> run_full_transactions(TestBroker& broker, bool is_v2) {
     EXPECT_EQ(co_await await_last_stable_offset(broker, 0, is_commit ? 0 : 2), is_commit ? 0 : 2);
     EXPECT_EQ(co_await client.end(is_commit), ErrorCode::none);
     EXPECT_EQ(co_await await_last_stable_offset(broker, 0, is_commit ? 2 : 4), is_commit ? 2 : 4)
-        << "each has a record and a marker";
+        << "each transaction has one record and one marker";
     EXPECT_EQ(co_await await_last_stable_offset(broker, 1, is_commit ? 2 : 4), is_commit ? 2 : 4);
   }
   EXPECT_EQ(co_await state_of(broker, "tx"), "CompleteAbort");

@@ -13,7 +13,8 @@ task<result<uint64_t, ErrorCode>> verify_transaction(TransactionVerifier& verifi
   const auto self = partition.shared_from_this();
   const auto producer_lock = co_await partition.lock_producer(participation.producer_id);
   const bool adds_partition = participation.client == TransactionSupport::adds_partition;
-  // Even a failed verification stays in memory until it expires.
+  // Reject unknown producers during a memory alarm, because even a failed verification leaves state in memory until it
+  // expires.
   const AlarmLevel reject_level =
       partition.topic() == protocol::offsets_topic ? AlarmLevel::no_growth : AlarmLevel::no_new_ids;
   if (partition.log().environment().memory_alarm() >= reject_level &&

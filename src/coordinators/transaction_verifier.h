@@ -25,13 +25,14 @@ enum class TransactionSupport : uint8_t {
          : version >= 11 ? TransactionSupport::abortable
                          : TransactionSupport::basic;
 }
-[[nodiscard]] constexpr TransactionSupport support_of_offset_commit(int16_t version) {  // TxnOffsetCommit
+// Takes the TxnOffsetCommit version.
+[[nodiscard]] constexpr TransactionSupport support_of_offset_commit(int16_t version) {
   return version >= 5   ? TransactionSupport::adds_partition
          : version >= 4 ? TransactionSupport::abortable
                         : TransactionSupport::basic;
 }
 
-// A client's claim that a partition is part of its transaction.
+// A partition that a client claims is part of its transaction, with the producer's identity.
 struct Participation {
   std::string transactional_id;
   ProducerId producer_id;
@@ -56,17 +57,17 @@ class TransactionVerifier {
 // Maps a coordinator's error code to a code that the client expects from a partition leader.
 [[nodiscard]] protocol::ErrorCode error_for_client(protocol::ErrorCode coordinator_error, TransactionSupport client);
 
-// Verifies the transaction of a batch before it is appended, unless the transaction is already open on this partition.
-// Returns the verification guard for the append. Fills in the topic and partition of `participation`. Call on the
-// partition's owning shard. Calls for one producer complete in order, so its batches stay ordered if they are appended
-// immediately.
+// Verifies a batch's transaction before the batch is appended, unless the transaction is already open on this
+// partition. Returns the verification guard for the append, or an error from TransactionVerifier::verify(). Fills in
+// the topic and partition of `txn_partition`. Call on the partition's owning shard. Calls for one producer complete in
+// order, so its batches stay ordered if they are appended immediately.
 [[nodiscard]] runtime::task<result<uint64_t, protocol::ErrorCode>> verify_transaction(TransactionVerifier& verifier,
                                                                                       replicas::Partition& partition,
                                                                                       Participation participation,
                                                                                       int32_t first_sequence);
 
 // Whether transactional batches must be verified. Without __transaction_state there is no coordinator to query, and the
-// log rejects them.
+// log rejects the unverified batches.
 [[nodiscard]] bool must_verify(const replicas::ReplicaShard& shard, TransactionSupport client);
 
 }  // namespace moldau::coordinators
