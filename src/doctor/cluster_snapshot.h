@@ -1,6 +1,8 @@
-// A snapshot of a cluster and its clients, as collected by an examination. It is the detectors' only input.
+// A snapshot of the state of a cluster and its clients, built by collect_snapshot(). It is the only input to the
+// doctor's detectors. Some values are read twice, in two collection passes a few seconds apart, to measure progress.
+// History is limited to a lookback window of `window_ms`.
 //
-// -1 means unknown, because a broker did not respond or the caller is not authorized.
+// In numeric fields, -1 means unknown, because a broker did not respond or the caller is not authorized.
 #pragma once
 
 #include <algorithm>
@@ -30,16 +32,16 @@ struct SampledRecord {
   int64_t offset = -1;
   int64_t timestamp_ms = -1;
   std::optional<Bytes> key;
-  int64_t size_bytes = 0;      // uncompressed key and value
+  int64_t size_bytes = 0;      // uncompressed size of the key and value
   bool is_idempotent = false;  // written by an idempotent producer
 };
 
 struct PartitionSnapshot {
   int64_t start = -1;                 // the log start offset
   int64_t end = -1;                   // the high watermark
-  int64_t recent_start = -1;          // first offset in the window; `end` if there is none
-  int64_t bytes = -1;                 // on the leader's disk
-  std::vector<SampledRecord> sample;  // the newest records in the window
+  int64_t recent_start = -1;          // first offset in the lookback window; `end` if the window has no records
+  int64_t bytes = -1;                 // log size on the leader's disk
+  std::vector<SampledRecord> sample;  // the newest records in the lookback window
 
   [[nodiscard]] int64_t recent_records() const { return recent_start < 0 || end < 0 ? 0 : end - recent_start; }
   [[nodiscard]] int64_t bytes_per_record(int64_t fallback) const {
@@ -49,13 +51,14 @@ struct PartitionSnapshot {
 
 struct TopicSnapshot {
   client::TopicMetadata metadata;
-  client::ConfigEntries settings;              // empty: unknown
-  std::vector<PartitionSnapshot> partitions;   // by index
-  std::vector<NotableWriter> notable_writers;  // since the leaders started; may contain duplicates
-  bool are_writers_known = false;              // all leaders reported them; Apache Kafka does not
+  client::ConfigEntries settings;              // empty if the configs could not be described
+  std::vector<PartitionSnapshot> partitions;   // indexed by partition number
+  std::vector<NotableWriter> notable_writers;  // seen since the leader brokers started; may contain duplicates
+  bool are_writers_known = false;              // every leader reported its flagged producers; Apache Kafka does not
 
   std::map<int32_t, client::ScheduleStatus> schedules;  // by partition, for schedule topics whose leader responded
-  std::map<std::string, size_t> delivery_headers;       // sampled records per header; see delivery_headers_of()
+  // Number of sampled records with each header; see delivery_headers_of().
+  std::map<std::string, size_t> delivery_headers;
 };
 
 struct Commit {
@@ -74,8 +77,8 @@ struct UnreadRecord {
 
 struct ReadPosition {
   int64_t committed = -1;         // for a share group, the share-partition start offset
-  int64_t committed_before = -1;  // in the first pass
-  std::vector<Commit> commits;    // within the window, oldest first
+  int64_t committed_before = -1;  // the committed offset in the first collection pass
+  std::vector<Commit> commits;    // within the lookback window, oldest first
   std::optional<UnreadRecord> next;
   std::optional<int64_t> share_lag;  // share groups only: records not yet completed; -1 if unknown
 };
@@ -87,7 +90,7 @@ struct GenerationMember {
   int64_t max_poll_interval_ms = -1;  // Kafka's protocol calls it the rebalance timeout
 };
 
-// A group after a rebalance.
+// A group's membership after a rebalance.
 struct Generation {
   int32_t number = -1;
   int64_t time_ms = -1;
@@ -97,36 +100,36 @@ struct Generation {
 struct GroupSnapshot {
   client::GroupDescription description;
   std::map<client::TopicPartition, ReadPosition> positions;
-  std::vector<Generation> generations;  // within the window, oldest first
+  std::vector<Generation> generations;  // within the lookback window, oldest first
   client::ConfigEntries settings;       // share groups only
 
   [[nodiscard]] bool is_share_group() const { return description.type == client::share_group_type; }
 };
 
-// A replica on a running broker that was outside the ISR in both passes.
+// A replica on a running broker that was outside the ISR in both collection passes.
 struct LaggingReplica {
   client::TopicPartition partition;
   int32_t broker = -1;
-  int64_t bytes_behind = -1;         // relative to the leader's log
-  int64_t bytes_behind_before = -1;  // in the first pass
+  int64_t bytes_behind = -1;         // the leader's log size minus this replica's log size
+  int64_t bytes_behind_before = -1;  // the lag in the first collection pass
 };
 
 struct ClusterSnapshot {
-  int64_t now_ms = -1;       // when the examination ended
+  int64_t now_ms = -1;       // wall-clock time of the second collection pass
   int64_t window_ms = 0;     // lookback window
-  int64_t observed_ms = 0;   // time between the two passes over group offsets
+  int64_t observed_ms = 0;   // time between the two reads of committed offsets
   bool has_history = false;  // whether __consumer_offsets could be read
   std::vector<client::BrokerDescription> brokers;
   std::set<int32_t> unresponsive_brokers;       // unfenced, but not responding
   std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
   bool has_controller = true;
-  client::QuorumDescription quorum;  // unknown if there are no voters
+  client::QuorumDescription quorum;  // has no voters if DescribeQuorum failed
   std::vector<LaggingReplica> lagging_replicas;
   std::map<std::string, TopicSnapshot> topics;
   std::map<std::string, GroupSnapshot> groups;
-  // Dead letters in the window that have not been resent. Headers are dropped and values are truncated.
+  // Dead letters in the lookback window that have not been resent. Headers are dropped and values are truncated.
   std::vector<client::DeadLetter> dead_letters;
-  bool has_more_dead_letters = false;       // the list above is incomplete
+  bool has_more_dead_letters = false;       // `dead_letters` is incomplete
   bool creates_dead_letter_topics = false;  // brokers auto-create dead-letter topics
   std::string dead_letter_prefix;           // required dead-letter topic name prefix; empty if unknown
 

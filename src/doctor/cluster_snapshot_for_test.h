@@ -22,7 +22,7 @@ struct SnapshotForTest : ClusterSnapshot {
     brokers = {{.id = 1}, {.id = 2}};
   }
 
-  // Adds a topic that meets the durability baseline, with 1,000 records per partition in the window.
+  // Adds a topic that meets the durability baseline, with 1,000 records per partition in the lookback window.
   TopicSnapshot& add_topic(const std::string& name, size_t partitions) {
     TopicSnapshot& topic = topics[name];
     topic.metadata.name = name;

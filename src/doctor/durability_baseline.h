@@ -15,21 +15,22 @@ inline constexpr size_t durable_replication_factor = 3;
 inline constexpr int64_t durable_min_insync_replicas = 2;
 
 struct Deviation {
-  std::string topic;    // or a description of topics that do not exist yet
+  std::string topic;    // a topic name, or a label such as "(new topics)" for topics that do not exist yet
   std::string setting;  // a config name, or the pseudo-config replication.factor
   std::string value;
   std::string recommended;
   std::string remedy;  // a command or an instruction
 };
 
-// The topic settings that `deviations` reads.
+// The names of the topic configs that topic_deviations() needs.
 [[nodiscard]] std::vector<std::string> durability_config_names();
 
-// `configs` is keyed by topic. Topics without an entry were just deleted and are skipped.
+// Checks existing topics against the baseline. `configs` is keyed by topic name; a topic without an entry was just
+// deleted, and is skipped.
 [[nodiscard]] std::vector<Deviation> deviations(const std::vector<client::TopicMetadata>& topics,
                                                 const std::map<std::string, client::ConfigEntries>& configs);
 
-// `defaults` are the controller's defaults for topics created without overrides.
+// Checks the defaults that the controller applies to topics created without overrides.
 [[nodiscard]] std::vector<Deviation> new_topic_deviations(const client::CreatedTopic& defaults);
 
 // The broker configs that govern the creation of internal topics.

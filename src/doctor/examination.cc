@@ -18,8 +18,8 @@ void Examination::record_failure(int32_t broker_id, const client::Error& error) 
                  "broker " + std::to_string(broker_id));
 }
 
-// Brokers forward DescribeQuorum and wait if there is no active controller. That blocks later requests on the
-// connection, so this step runs last.
+// Brokers forward DescribeQuorum to the active controller, and wait if there is none. A waiting request blocks later
+// requests on the same connection, so this step runs last.
 static task<void> collect_quorum(Examination& examination) {
   const auto quorum = co_await client::describe_quorum(examination.cluster);
   if (quorum)

@@ -1,5 +1,5 @@
-// Examines a running Moldau or Apache Kafka cluster as a read-only client. State is collected in two passes a few
-// seconds apart, to measure progress. Record sampling is bounded in bytes and time.
+// Collects a ClusterSnapshot from a running Moldau or Apache Kafka cluster, as a read-only client. State is collected
+// in two passes a few seconds apart, to measure progress. Record sampling is bounded in bytes and time.
 //
 // Unresponsive brokers and unauthorized topics are recorded in ClusterSnapshot::not_examined, and everything else is
 // still examined. The cluster client must belong to the calling shard.

@@ -24,7 +24,7 @@ struct Subject {
 
 struct Finding {
   Severity severity = Severity::warning;
-  std::string_view pitfall;  // a constant, such as "hot partition"
+  std::string_view pitfall;  // the category of the problem, such as "hot partition"
   Subject subject;
   std::string summary;                // one sentence
   std::vector<std::string> evidence;  // observations, with numbers and names

@@ -18,7 +18,8 @@ std::vector<GenerationMember> without(const std::vector<GenerationMember>& membe
   return rest;
 }
 
-// The timeout fires after the interval; allow extra time for the rebalance itself.
+// Whether a member that left after `membership_ms` probably exceeded max.poll.interval.ms. The upper bound allows extra
+// time for the rebalance itself.
 bool is_poll_timeout(const GenerationMember& member, int64_t membership_ms) {
   const int64_t interval_ms = member.max_poll_interval_ms;
   return interval_ms > 0 && membership_ms >= interval_ms && membership_ms < interval_ms + interval_ms / 4 + 5'000;
@@ -49,7 +50,7 @@ std::map<Identity, Turnover> turnover_since(const GroupSnapshot& group, int64_t 
 std::vector<Rebalance> rebalances_of(const GroupSnapshot& group) {
   std::vector<Rebalance> rebalances;
   std::map<std::string, int64_t> joined_ms;  // by member id
-  std::map<Identity, size_t> departures;     // rebalance index for each client that left and may rejoin
+  std::map<Identity, size_t> departures;     // for each client that left and may rejoin: the index of that rebalance
   for (size_t i = 0; i < group.generations.size(); ++i) {
     const Generation& current = group.generations[i];
     for (const GenerationMember& member : current.members) joined_ms.emplace(member.id, current.time_ms);

@@ -1,4 +1,5 @@
-// Infers why a group rebalanced from its generations. Neither Kafka's APIs nor __consumer_offsets expose the reason.
+// Infers why a group rebalanced by comparing the members of consecutive generations. Neither Kafka's APIs nor
+// __consumer_offsets expose the reason.
 #pragma once
 
 #include <map>
@@ -22,7 +23,7 @@ enum class RebalanceCause : uint8_t {
 struct Rebalance {
   int64_t time_ms = -1;
   RebalanceCause cause = RebalanceCause::unchanged;
-  GenerationMember member;  // the member that caused it, or the first of several
+  GenerationMember member;  // the member that caused the rebalance; the first such member if there are several
 };
 
 // Client id and host, which stay the same when a member restarts.
@@ -32,7 +33,7 @@ using Identity = std::pair<std::string, std::string>;
 // Replaces UUIDs in a client id with "*", because Kafka Streams generates a new one on each start.
 [[nodiscard]] std::string stable_client_id(std::string client_id);
 
-// Member turnover for one client identity.
+// The member IDs that one client (client ID and host) has used in a group.
 struct Turnover {
   std::set<std::string> members;
   size_t max_concurrent = 0;  // peak number of members

@@ -64,7 +64,8 @@ std::optional<std::string> advice_if_ignored(std::string_view header, std::strin
     return fmt::format(
         "Write to a schedule topic instead. To create one: moldau topic create {0}.scheduled --deliver-to {0}{1}",
         topic, priority_flags);
-  // A topic that lost its target config also lost its priorities, and both are restored together.
+  // If moldau.schedule.target was lost, moldau.schedule.priorities was lost with it. Both are restored together, so no
+  // separate advice is needed in that case.
   if (!priority_flags.empty() && settings.has_target && !settings.has_priorities)
     return fmt::format("Enable priorities: moldau topic alter {}{}", topic, priority_flags);
   return std::nullopt;

@@ -17,10 +17,10 @@ namespace moldau::doctor {
 inline constexpr const char* schedule_target_config = "moldau.schedule.target";
 inline constexpr std::array retired_delivery_configs{"moldau.delivery.delay.ms", "moldau.delivery.priorities"};
 
-// Apache Kafka hides the values of settings that it does not know, so `has_target` does not imply a `target`.
+// Apache Kafka hides the values of configs that it does not know, so `target` may be empty even if `has_target` is set.
 struct ScheduleSettings {
-  bool is_schedule = false;  // even if its target config is missing
-  bool is_mirror = false;    // a mirrored schedule topic: MirrorMaker copies only one of the two marker configs
+  bool is_schedule = false;  // the topic is a schedule topic, even if moldau.schedule.target is missing
+  bool is_mirror = false;    // a MirrorMaker copy of a schedule topic, which has only one of the two marker configs
   bool has_target = false;
   bool has_priorities = false;
   std::string target;
@@ -33,8 +33,8 @@ struct ScheduleSettings {
 
 // Whether a schedule topic acts on this header.
 [[nodiscard]] bool is_delivery_header(std::string_view name);
-// Returns the delivery headers set by the producer, excluding those left over from a delivery and those on dead
-// letters.
+// Returns the names of the delivery headers that the record's producer set. Excludes headers that a schedule topic
+// preserved when it delivered the record, and all headers of dead letters.
 [[nodiscard]] std::set<std::string> delivery_headers_of(const client::FetchedRecord& record);
 // Returns advice if `topic` ignores this delivery header.
 [[nodiscard]] std::optional<std::string> advice_if_ignored(std::string_view header, std::string_view topic,

@@ -7,9 +7,10 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr int64_t max_dead_letters = 1'000;  // per partition
+constexpr int64_t max_dead_letters = 1'000;  // maximum read from each partition
 
-// Returns the start offset for each partition that has dead letters in the window that were not resent.
+// Returns the offset to start reading at, for each partition whose lookback window contains dead letters that have not
+// been resent.
 std::map<TopicPartition, int64_t> dead_letter_start_offsets(ClusterSnapshot& snapshot) {
   const auto resending = snapshot.groups.find(std::string(client::resending_group));
   std::map<TopicPartition, int64_t> starts;

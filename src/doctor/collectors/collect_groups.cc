@@ -10,7 +10,8 @@ namespace moldau::doctor {
 
 namespace {
 
-// Share groups do not commit offsets to __consumer_offsets, so their rate is measured between the two passes.
+// Share groups do not commit offsets to __consumer_offsets, so their consumption rate is measured from the offsets seen
+// in the two collection passes.
 void record_progress(ReadPosition& position, int64_t now_ms) {
   if (position.commits.empty() || position.commits.back().offset != position.committed)
     position.commits.push_back({now_ms, position.committed});
@@ -21,7 +22,7 @@ task<void> fetch_groups(Examination& examination, int32_t broker) {
   if (!groups) co_return examination.record_failure(broker, groups.error());
   for (client::CoordinatedGroup& group : *groups) {
     const std::string& id = group.description.id;
-    if (group.error) {  // it would wrongly appear to have no members or offsets
+    if (group.error) {  // skip the group, or it would appear to have no members or offsets
       examination.record_skipped(std::string(protocol::error_name(group.error->code)), "group " + id);
       examination.snapshot.groups.erase(id);
       continue;
@@ -97,7 +98,7 @@ class GroupHistory {
     }
   }
 
-  // Coordinators write some generations twice.
+  // Adds the generation, replacing a duplicate: coordinators write some generations twice.
   void record_generation(GroupSnapshot& group, Generation generation) {
     for (const GenerationMember& member : generation.members)
       generation_bytes_ += sizeof member + member.id.size() + member.client_id.size() + member.host.size();
@@ -108,11 +109,12 @@ class GroupHistory {
   }
 
   ClusterSnapshot& snapshot_;
-  std::map<std::string, std::map<std::string, GenerationMember>> members_;  // consumer and streams members seen so far
-  size_t generation_bytes_ = 0;  // since the last record; even a small record can cause all members to be copied
+  // Members of consumer and streams groups, by group ID and member ID.
+  std::map<std::string, std::map<std::string, GenerationMember>> members_;
+  size_t generation_bytes_ = 0;  // memory retained for the current record, which may copy the whole member list
 };
 
-constexpr int64_t offsets_record_bytes = 200;  // estimate for when the partition size is unknown
+constexpr int64_t offsets_record_bytes = 200;  // estimated size of a __consumer_offsets record
 
 }  // namespace
 

@@ -8,7 +8,8 @@ namespace moldau::doctor {
 task<void> collect_schedules(Examination& examination) {
   std::vector<TopicPartition> partitions;
   for (const auto& [name, topic] : examination.snapshot.topics) {
-    // If the configs are unknown, query only Moldau leaders. Apache Kafka leaders would return all their producers.
+    // If the topic's configs are unknown, query it only if its leaders run Moldau. The query extends DescribeProducers,
+    // so an Apache Kafka leader would return all of the partition's producers instead.
     if (topic.settings.empty() ? !topic.are_writers_known : !schedule_settings(topic.settings).is_schedule) continue;
     for (int32_t index = 0; index < std::ssize(topic.partitions); ++index)
       if (!examination.is_leader_unresponsive({name, index})) partitions.push_back({name, index});

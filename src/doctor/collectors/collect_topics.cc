@@ -43,13 +43,15 @@ void record_offset(PartitionSnapshot& partition, OffsetKind kind, int64_t offset
   }
 }
 
-// A sole replica remains leader even if its log cannot be opened, so the metadata does not show it as offline.
+// A sole replica remains leader even if its log cannot be opened, so the Metadata response does not list the replica as
+// offline. Mark it offline when ListOffsets returns KAFKA_STORAGE_ERROR.
 void mark_leader_offline(client::PartitionMetadata& partition) {
   if (std::ranges::find(partition.offline, partition.leader_id) == partition.offline.end())
     partition.offline.push_back(partition.leader_id);
 }
 
-// Uses several requests to avoid delaying the broker's other clients.
+// The partitions are split across several ListOffsets requests, so that one large request does not delay the broker's
+// other clients.
 task<void> fetch_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
                          OffsetKind kind) {
   const auto broker = co_await examination.cluster.broker(leader);

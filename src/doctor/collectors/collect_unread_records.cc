@@ -9,7 +9,7 @@ namespace moldau::doctor {
 namespace {
 
 constexpr size_t max_positions = 500;
-constexpr int max_fetch_rounds = 20;  // rounds of fetch requests
+constexpr int max_fetch_rounds = 20;
 
 // A consumer position, which several groups often share.
 struct PartitionOffset {
@@ -83,7 +83,7 @@ task<void> read_first_records(Examination& examination, std::map<TopicPartition,
 
 task<void> collect_unread_records(Examination& examination) {
   std::vector<Backlog> pending = find_backlogs(examination);
-  while (!pending.empty()) {  // one iteration, unless groups are at different offsets of a partition
+  while (!pending.empty()) {  // runs more than once only if groups are at different offsets of one partition
     std::map<TopicPartition, Backlog> by_partition;
     std::erase_if(pending,
                   [&](const Backlog& entry) { return by_partition.emplace(entry.location.partition, entry).second; });

@@ -10,8 +10,8 @@ namespace moldau::doctor {
 using protocol::DescribeProducersRequest;
 using protocol::DescribeProducersResponse;
 
-// Adds the broker to `supporting_brokers` if it tracks notable writers. Unresponsive brokers are reported by other
-// steps.
+// Fetches the broker's flagged producers and memory alarm, and adds the broker to `supporting_brokers` if it supports
+// this DescribeProducers extension. Errors are ignored, because other collectors report unresponsive brokers.
 static task<void> fetch_writers(Examination& examination, int32_t broker, std::set<int32_t>& supporting_brokers,
                                 std::vector<NotableWriter>& writers) {
   const auto connection = co_await examination.cluster.broker(broker);

@@ -1,5 +1,5 @@
-// The collection steps of an examination. Each adds to the snapshot, and records anything that it skips in
-// `not_examined`.
+// The collectors that build a ClusterSnapshot. Each collector adds to the snapshot, and records anything that it skips
+// in `not_examined`.
 #pragma once
 
 #include <functional>
@@ -22,7 +22,7 @@ struct Examination {
   void record_skipped(const std::string& reason, const std::string& name) {
     snapshot.not_examined[reason].insert(name);
   }
-  // An unresponsive broker is not queried again.
+  // Records a failed request to a broker. If the broker was unresponsive, it is not queried again.
   void record_failure(int32_t broker_id, const client::Error& error);
   [[nodiscard]] bool is_leader_unresponsive(const TopicPartition& partition) const {
     const auto& leaders = snapshot.topics.at(partition.topic).metadata.partitions;
@@ -34,20 +34,21 @@ enum class OffsetKind : uint8_t { end, start, first_in_window };
 // Collects offsets for every partition that has a leader. Call in OffsetKind declaration order.
 task<void> collect_offsets(Examination& examination, OffsetKind kind);
 task<void> collect_configs(Examination& examination);
-// The size of each partition on its leader's disk.
+// Collects the size of each partition on its leader's disk.
 task<void> collect_sizes(Examination& examination);
-// Collects out-of-sync replicas on running brokers. The second pass drops those that have rejoined the ISR.
+// Collects out-of-sync replicas on running brokers. recheck_lagging_replicas() later drops the replicas that have
+// rejoined the ISR.
 task<void> collect_lagging_replicas(Examination& examination);
 task<void> recheck_lagging_replicas(Examination& examination);
 // Collects producers that use acks=0, acks=1 or large batches. Only Moldau brokers track them.
 task<void> collect_writers(Examination& examination);
-// Collects the status of schedule topics. Call after collecting configs and writers.
+// Collects the status of schedule topics. Call after collect_configs() and collect_producers().
 task<void> collect_schedules(Examination& examination);
 
-// Collects members and committed offsets of all groups. The second pass moves the earlier offsets to
-// `committed_before`.
+// Collects members and committed offsets of all groups. A second call moves the earlier offsets to
+// `first_pass_committed`.
 task<void> collect_groups(Examination& examination);
-// Commits and rebalances within the window, from __consumer_offsets.
+// Collects the offset commits and rebalances within the lookback window from __consumer_offsets.
 task<void> collect_group_history(Examination& examination);
 // Collects dead letters and the dead-letter configs of share groups.
 task<void> collect_dead_letters(Examination& examination);
@@ -57,14 +58,14 @@ task<void> collect_unread_records(Examination& examination);
 // Samples the newest records of the busiest topics.
 task<void> sample_records(Examination& examination);
 
-inline constexpr size_t shown_value_bytes = 200;  // value prefix kept in the snapshot
+inline constexpr size_t shown_value_bytes = 200;  // longer values are truncated in the snapshot
 // Returns the combined size of key and value.
 [[nodiscard]] int64_t size_of(const client::FetchedRecord& record);
 inline constexpr const char* unreadable_topic = "not authorized to read its records (READ)";
 
-// Reads these partitions from `starts` to their current end offsets, until the snapshot has grown by `max_bytes` or the
-// sampling time limit is reached. The visitor receives truncated records (client::for_preview) and returns the bytes of
-// memory that it retains for each. Returns the number of bytes read.
+// Reads partitions from `start_offsets` to their current end offsets, until the snapshot has grown by `max_bytes` or
+// the sampling time limit is reached. The visitor receives truncated records (client::for_preview) and returns the
+// bytes of memory that it retains for each record. read_records() returns the number of bytes read.
 using RecordVisitor = std::function<size_t(const TopicPartition&, client::FetchedRecord&)>;
 task<int64_t> read_records(Examination& examination, std::map<TopicPartition, int64_t> starts, int64_t max_bytes,
                            RecordVisitor visit);

@@ -6,7 +6,7 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr int64_t max_compression_ratio = 16;  // at higher ratios, fewer records are read than planned
+constexpr int64_t max_compression_ratio = 16;  // caps the decompressed bytes read, as a multiple of `max_bytes`
 constexpr int32_t partition_max_bytes = 256 << 10;
 
 }  // namespace

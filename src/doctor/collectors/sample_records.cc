@@ -12,7 +12,8 @@ namespace {
 constexpr size_t max_sampled_partitions = 200;
 constexpr int64_t max_sampled_records = 2'000;   // per partition
 constexpr int64_t default_record_bytes = 1'000;  // estimate for when the partition size is unknown
-// Memory per sampled record, including the detectors' tables, which hold two more copies of its key.
+// Estimated memory per sampled record, including the detectors' lookup tables, which hold two more copies of the
+// record's key.
 constexpr size_t sampled_record_bytes = 256;
 constexpr size_t key_copies = 3;
 constexpr int64_t typical_retained_bytes = sampled_record_bytes + key_copies * 40;
@@ -29,7 +30,8 @@ struct SampleRequest {
   int64_t record_bytes = 0;
 };
 
-// Splits the byte budget and returns each partition's start offset. Unused shares go to the other partitions.
+// Splits the byte budget evenly among the partitions, and returns the offset at which to start sampling each. Budget
+// that a small partition does not need goes to the other partitions.
 std::map<TopicPartition, int64_t> divide_budget(std::vector<SampleRequest> requests, int64_t bytes) {
   std::ranges::sort(requests, {}, [](const SampleRequest& request) { return request.records * request.record_bytes; });
   std::map<TopicPartition, int64_t> starts;

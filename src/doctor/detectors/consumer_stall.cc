@@ -9,11 +9,13 @@ namespace moldau::doctor {
 namespace {
 
 constexpr size_t crash_loop_rejoins = 3;
-constexpr int64_t crash_loop_ms = 20'000;  // constant rebalancing also stalls a group, but only briefly
-// A member that stays longer than this is still polling: it is running a long task or retrying the same record.
+constexpr int64_t crash_loop_ms = 20'000;  // shorter stalls may be due to frequent rebalancing alone
+// A member that stays in the group for longer than this without making progress must still be polling, so it is running
+// a long task or retrying the same record.
 constexpr int64_t default_max_poll_interval_ms = 300'000;
 
-// Returns when the current offset was first committed, or the start of the window if there are no commits.
+// Returns when the current offset was first committed, or the start of the lookback window if the window has no
+// commits.
 int64_t committed_since(const ClusterSnapshot& snapshot, const ReadPosition& position) {
   if (position.commits.empty()) return snapshot.now_ms - snapshot.window_ms;
   int64_t since_ms = snapshot.now_ms;
@@ -58,7 +60,7 @@ bool is_assigned(const GroupSnapshot& group, const client::TopicPartition& parti
 std::optional<ConsumerStall> find_consumer_stall(const ClusterSnapshot& snapshot, const GroupSnapshot& group,
                                                  const client::TopicPartition& partition,
                                                  const ReadPosition& position) {
-  if (group.is_share_group()) return std::nullopt;  // a bad record is archived and does not block others
+  if (group.is_share_group()) return std::nullopt;  // share groups archive a poison record, so it cannot block them
   if (!snapshot.has_history || !position.next || position.committed != position.committed_before) return std::nullopt;
 
   const int64_t since_ms = std::max(committed_since(snapshot, position), position.next->timestamp_ms);
@@ -66,7 +68,7 @@ std::optional<ConsumerStall> find_consumer_stall(const ClusterSnapshot& snapshot
                             .rejoins = rejoins_since(group, since_ms),
                             .exceeded_poll_interval_ms = exceeded_poll_interval_since(group, since_ms)};
   if (found.rejoins >= crash_loop_rejoins && snapshot.now_ms - since_ms > crash_loop_ms)
-    return found;  // even if the group is currently empty
+    return found;  // a crash loop counts even if the group is currently empty
 
   int64_t max_poll_interval_ms = default_max_poll_interval_ms;
   if (!group.generations.empty())

@@ -11,8 +11,8 @@ namespace moldau::doctor {
 [[nodiscard]] bool is_assigned(const GroupSnapshot& group, const client::TopicPartition& partition);
 
 struct ConsumerStall {
-  int64_t since_ms = -1;  // the stall may be older if it began before the window
-  size_t rejoins = 0;     // number of times members left and rejoined since then
+  int64_t since_ms = -1;  // when the stall began, as far back as the lookback window shows
+  size_t rejoins = 0;     // number of times that members left and rejoined during the stall
   // The max.poll.interval.ms value if poll timeouts caused most rejoins, otherwise 0.
   int64_t exceeded_poll_interval_ms = 0;
 };

@@ -90,7 +90,8 @@ void add_blocked_dead_letters(Findings& findings, const ClusterSnapshot& snapsho
                       .remedies = {found->remedy}});
 }
 
-// Returns false for brokers without dead-letter support (KIP-1191), which lack the config.
+// Whether the share group could have a dead-letter topic but has none. Returns false if the broker does not know the
+// config, because it lacks dead-letter support (KIP-1191).
 bool lacks_dead_letter_topic(const GroupSnapshot& group) {
   const auto setting = group.settings.find(std::string(client::dead_letter_topic_config));
   return setting != group.settings.end() && setting->second.value.value_or("").empty();

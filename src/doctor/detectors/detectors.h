@@ -1,4 +1,4 @@
-// Detectors are pure functions from a cluster snapshot to findings. Each pitfall has its own source file.
+// Detectors are pure functions from a cluster snapshot to findings. Each detector has its own source file.
 #pragma once
 
 #include <vector>

@@ -18,7 +18,8 @@ constexpr int64_t hot_bytes_per_s = 5'000'000;
 
 constexpr size_t max_reported_keys = 5;
 
-// The fraction of a topic's records at which a partition is hot: three times its fair share, clamped.
+// The fraction of a topic's records at which a partition counts as hot: three times its fair share, clamped to between
+// 10% and 80%.
 double hot_share(size_t partitions) { return std::clamp(3.0 / static_cast<double>(partitions), 0.1, 0.8); }
 
 struct KeyLoad {

@@ -46,7 +46,7 @@ std::optional<Finding> ignored_headers_of(const std::string& name, const TopicSn
     const auto advice = advice_if_ignored(header, name, settings);
     if (!advice) continue;
     finding.evidence.push_back(fmt::format("{} in {}", header, pluralize(count, "sampled record")));
-    finding.remedies = {*advice};  // moldau.priority sorts last, and its advice covers the others
+    finding.remedies = {*advice};  // the last advice wins: that for moldau.priority also covers the other headers
   }
   if (finding.evidence.empty()) return std::nullopt;
   return finding;

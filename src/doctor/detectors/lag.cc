@@ -11,7 +11,7 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr int64_t lag_threshold_ms = 300'000;  // less is normal: some consumers commit once a minute
+constexpr int64_t lag_threshold_ms = 300'000;  // a smaller lag is normal: some consumers commit only once a minute
 constexpr int64_t abandoned_ms = 86'400'000;   // an empty group with this much lag counts as abandoned
 
 // When retention will delete a group's first unconsumed record, and the config that controls it.
@@ -26,13 +26,13 @@ struct TopicLag {
   int64_t records = 0;
   int64_t deleted = 0;     // records deleted before being consumed
   int64_t oldest_ms = -1;  // the timestamp of the oldest unread record
-  int32_t partition = -1;  // the partition of that record
+  int32_t partition = -1;  // the partition that holds the oldest unread record
   size_t partitions = 0;   // number of lagging partitions
   size_t stalled = 0;      // lagging partitions stuck on a poison record, which is reported separately
   double read_per_s = 0;   // summed over lagging partitions
   double written_per_s = 0;
   Deletion deletion;                // the earliest upcoming deletion
-  bool has_recent_commits = false;  // within the window
+  bool has_recent_commits = false;  // the group committed offsets within the lookback window
 };
 
 double committed_per_s(const ReadPosition& position) {
@@ -169,7 +169,7 @@ void add_findings(Findings& findings, const ClusterSnapshot& snapshot, const Gro
 Findings find_lag(const ClusterSnapshot& snapshot) {
   Findings findings;
   for (const auto& [id, group] : snapshot.groups) {
-    if (id == client::resending_group) continue;  // its offsets only track which dead letters were resent
+    if (id == client::resending_group) continue;  // this group's offsets only track which dead letters were resent
     for (const auto& [topic, lag] : lags_of(snapshot, group)) add_findings(findings, snapshot, group, topic, lag);
   }
   return findings;

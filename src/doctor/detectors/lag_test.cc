@@ -36,7 +36,7 @@ TEST_F(LagTest, reports_large_lag) {
 TEST_F(LagTest, shrinking_lag_is_a_notice) {
   position.next = unread(900, 6 * minute_ms);
   position.committed_before = 890;
-  position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};  // consumes 10/s; 1.7/s are produced
+  position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};  // 10 records/s consumed, 1.7 produced
   const Findings found = find_lag(snapshot);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::notice);

@@ -63,7 +63,7 @@ std::string_view acks_risk(int16_t acks) {
                    : "acks=1: if the leader fails, acknowledged records that were not yet replicated are lost";
 }
 
-// Exact, but only Moldau brokers report producers' acks.
+// Uses the acks values that the brokers observed. This is exact, but only Moldau brokers report those values.
 std::optional<Finding> observed_unsafe_producers(const ClusterSnapshot& snapshot, const std::string& name,
                                                  const TopicSnapshot& topic, bool is_replicated) {
   std::map<int16_t, std::set<std::string>> clients;  // by acks
@@ -71,7 +71,8 @@ std::optional<Finding> observed_unsafe_producers(const ClusterSnapshot& snapshot
     if (writer.last_unsafe_timestamp >= snapshot.now_ms - snapshot.window_ms && (is_replicated || writer.acks == 0))
       clients[writer.acks].insert(writer.client_id);
   if (clients.empty()) return std::nullopt;
-  // min.insync.replicas >= 2 shows that acknowledged records are meant to survive a failure.
+  // min.insync.replicas >= 2 shows that acknowledged records are meant to survive a failure. With a lower value, acks=0
+  // or acks=1 may be intentional.
   const bool is_intended = client::config_as_number(topic.settings, "min.insync.replicas").value_or(1) < 2;
   Finding finding{
       .severity = is_intended ? Severity::notice : Severity::warning,
@@ -86,7 +87,8 @@ std::optional<Finding> observed_unsafe_producers(const ClusterSnapshot& snapshot
   return finding;
 }
 
-// Idempotent producers always use acks=all. Others may too, as librdkafka does by default.
+// A heuristic for brokers that do not report acks. Idempotent producers always use acks=all, so only non-idempotent
+// producers are suspect. Those may still use acks=all, as librdkafka does by default.
 std::optional<Finding> suspected_unsafe_producers(const std::string& name, const TopicSnapshot& topic) {
   int64_t sampled = 0;
   int64_t non_idempotent = 0;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view missing_voters = "missing voters";
 
-// Only a dynamic quorum has voter directory ids (KIP-853).
+// The remedies differ for static and dynamic quorums. Only a dynamic quorum has voter directory IDs (KIP-853).
 std::vector<std::string> voter_remedies(const client::QuorumDescription& quorum, int32_t id) {
   using client::QuorumReplica;
   if (std::ranges::find(quorum.voters, id, &QuorumReplica::id)->directory_id.is_zero())

@@ -15,7 +15,7 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr size_t min_split_keys = 3;        // fewer could come from a manual test
+constexpr size_t min_split_keys = 3;        // fewer keys in several partitions could come from manual testing
 constexpr size_t max_key_placements = 500;  // enough to distinguish the hash functions
 constexpr size_t max_examples = 3;
 
@@ -25,7 +25,7 @@ struct KeyPlacement {
   int32_t partition = 0;
 };
 
-// A partitioner, combined with the topic's current or an earlier partition count.
+// A hypothesis about how keys were partitioned: a partitioner, and the topic's current or an earlier partition count.
 struct Explanation {
   const Partitioner* partitioner = nullptr;
   int32_t partition_count = 0;
@@ -53,9 +53,9 @@ Explanation best_explanation(const std::vector<KeyPlacement>& placements, int32_
   return best;
 }
 
-// Returns the partitioners that together explain the key placements, or an empty list. Each key has several placements,
-// so one partitioner can never explain them all. The last must explain nearly all the remaining ones, because any hash
-// matches some by chance.
+// Greedily selects the hypotheses that together explain the key placements; returns an empty list if there are none.
+// Each key appears in several partitions, so one hypothesis can never explain all placements. The last hypothesis must
+// explain at least 90% of the remaining placements, because any hash function matches some placements by chance.
 std::vector<Explanation> explain(std::vector<KeyPlacement> placements, int32_t partition_count) {
   std::vector<Explanation> explanations;
   while (explanations.size() < partitioners.size()) {
@@ -93,7 +93,7 @@ Findings find_mixed_partitioners(const ClusterSnapshot& snapshot) {
     PartitionsByKey split;
     for (int32_t index = 0; index < partition_count; ++index)
       for (const SampledRecord& record : topic.partitions[static_cast<size_t>(index)].sample)
-        if (record.key && !record.key->empty()) {  // librdkafka spreads empty keys
+        if (record.key && !record.key->empty()) {  // librdkafka sends records with empty keys to random partitions
           ++key_counts[*record.key];
           split[*record.key].insert(index);
         }
@@ -109,7 +109,7 @@ Findings find_mixed_partitioners(const ClusterSnapshot& snapshot) {
     const std::vector<Explanation> explanations = explain(std::move(placements), partition_count);
     std::set<std::string_view> clients;
     for (const Explanation& candidate : explanations) clients.insert(candidate.partitioner->clients);
-    if (clients.size() == 1) continue;  // partitions were added
+    if (clients.size() == 1) continue;  // only one partitioner: the keys moved because partitions were added
     const auto repeated = static_cast<size_t>(
         std::ranges::count_if(key_counts, [](const auto& candidate) { return candidate.second > 1; }));
     if (clients.empty() && !ignores_keys(split, repeated)) continue;

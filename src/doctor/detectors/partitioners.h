@@ -1,5 +1,5 @@
-// The default partitioners of common clients. The log does not record which client wrote a record, but a key's
-// partition reveals it.
+// The default partitioners of common client libraries. The log does not record which library wrote a record, but the
+// partition chosen for the record's key reveals the partitioner.
 #pragma once
 
 #include <array>
@@ -11,7 +11,7 @@
 namespace moldau::doctor {
 
 struct Partitioner {
-  std::string_view clients;  // clients that use it by default
+  std::string_view clients;  // the client libraries that use this partitioner by default
   int32_t (*partition_of)(ByteView key, int32_t partition_count);
 };
 

@@ -1,4 +1,4 @@
-// Detects poison records, which a group cannot get past.
+// Detects poison records ("poison pills"), which a consumer group repeatedly fails to process.
 #include <fmt/format.h>
 
 #include "doctor/detectors/consumer_stall.h"

@@ -14,7 +14,7 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr size_t storm_rebalances = 6;  // within the window
+constexpr size_t storm_rebalances = 6;  // within the lookback window
 
 struct CauseDescription {
   RebalanceCause cause;

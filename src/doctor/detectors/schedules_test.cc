@@ -44,7 +44,7 @@ TEST_F(Schedules, detects_stall_without_topic_configs) {
   EXPECT_THAT(only_finding().evidence, ElementsAre("later-1: no leader"));
 }
 
-TEST_F(Schedules, reports_unlisted_target_only_if_delivery_stalls) {
+TEST_F(Schedules, reports_missing_target_only_if_delivery_stalls) {
   snapshot.topics.erase("orders");
   EXPECT_THAT(diagnose(snapshot), IsEmpty());
   topic.schedules[0].stall = "no target";
@@ -65,7 +65,7 @@ TEST_F(Schedules, reports_lost_target_config_unless_leader_still_delivers) {
 }
 
 TEST_F(Schedules, kafka_leader_is_critical_with_finite_retention) {
-  set(schedule_target_config, std::nullopt);  // as Kafka describes it
+  set(schedule_target_config, std::nullopt);  // Apache Kafka describes unknown configs with a null value
   topic.schedules[0] = topic.schedules[1] = {};
   EXPECT_THAT(only_finding().summary, HasSubstr("Apache Kafka leads 2 partitions"));
   EXPECT_EQ(only_finding().severity, Severity::warning);
@@ -116,7 +116,7 @@ TEST_F(Schedules, suggests_removing_retired_configs) {
 TEST_F(Schedules, reports_delivery_headers_on_regular_topic) {
   topic.delivery_headers = target.delivery_headers = {{"moldau.deliver.at", 2}};
   EXPECT_THAT(only_finding().remedies, ElementsAre(HasSubstr("--deliver-to orders")));
-  target.settings.clear();  // unknown
+  target.settings.clear();  // the topic's configs are unknown
   EXPECT_THAT(diagnose(snapshot), IsEmpty());
 }
 
@@ -135,7 +135,7 @@ TEST_F(Schedules, ignores_mirrored_schedule_topic) {
   EXPECT_THAT(diagnose(snapshot), IsEmpty());
 }
 
-TEST(DeliveryHeaders, excludes_leftover_and_dead_letter_headers) {
+TEST(DeliveryHeaders, excludes_headers_preserved_by_delivery_or_on_dead_letters) {
   client::FetchedRecord record;
   for (const char* name : {"trace", "moldau.priority", "moldau.expire.at", "moldau.deliver.after"})
     record.headers.emplace_back(name, std::nullopt);

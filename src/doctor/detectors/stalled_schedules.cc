@@ -22,7 +22,7 @@ struct ScheduleTopic {
   const TopicSnapshot& snapshot;
   ScheduleSettings settings;
 
-  // Returns this status field for the first few partitions that have it set.
+  // Returns "partition: value" lines for the first few partitions in which this status field is not empty.
   [[nodiscard]] std::vector<std::string> reasons(std::string client::ScheduleStatus::* field) const {
     std::vector<std::string> lines;
     for (const auto& [index, status] : snapshot.schedules)
@@ -32,8 +32,9 @@ struct ScheduleTopic {
   }
 };
 
-// Only the leaders can confirm a stall: the broker that described the configs may have dropped them, and ACLs may hide
-// the target. Once a stall is confirmed, configs and metadata are used to refine the advice.
+// Only the partition leaders can confirm that delivery has stalled. Other evidence is unreliable: the broker that
+// served DescribeConfigs may have dropped the schedule configs, and ACLs may hide the target topic. Once a stall is
+// confirmed, configs and metadata are used to refine the advice.
 std::optional<Finding> stall_of(const ClusterSnapshot& snapshot, const ScheduleTopic& topic) {
   Finding finding{.pitfall = stalled_delivery,
                   .subject = {.topic = topic.name},
@@ -144,7 +145,7 @@ std::optional<Finding> absent_group_of(const ClusterSnapshot& snapshot, const Sc
   } else if (group->second.description.members.empty() && !has_committed_recently(snapshot, group->second)) {
     state = "has no members";
   } else if (std::ranges::none_of(group->second.positions, is_target)) {
-    severity = Severity::notice;  // it may just have started
+    severity = Severity::notice;  // the group may have only just started
     state = "has not committed any offsets for the target";
   } else {
     return std::nullopt;

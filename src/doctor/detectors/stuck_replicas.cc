@@ -35,7 +35,7 @@ void add_offline_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
 
 void add_lagging_replicas(Findings& findings, const ClusterSnapshot& snapshot) {
   PartitionsByBroker lagging;
-  std::map<int32_t, int64_t> gained_bytes;  // per broker, which may replicate its partitions sequentially
+  std::map<int32_t, int64_t> gained_bytes;  // summed per broker, since its replicas may catch up one at a time
   for (const LaggingReplica& replica : snapshot.lagging_replicas) {
     if (!snapshot.is_running(replica.broker)) continue;
     lagging[replica.broker].push_back(text_of(replica.partition));

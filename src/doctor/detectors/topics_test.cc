@@ -46,7 +46,7 @@ TEST_F(TopicsTest, identifies_clients_with_conflicting_partitioners) {
   EXPECT_EQ(found[0].severity, Severity::warning);
   EXPECT_THAT(found[0].evidence, Contains(HasSubstr("librdkafka")));
   EXPECT_THAT(found[0].evidence, Contains(HasSubstr("Java")));
-  EXPECT_THAT(found[0].evidence, SizeIs(3)) << "an example, and no third client";
+  EXPECT_THAT(found[0].evidence, SizeIs(3)) << "one line of example keys, and one line for each of the two clients";
 }
 
 TEST_F(TopicsTest, added_partitions_are_not_mistaken_for_mixed_partitioners) {
