@@ -1,4 +1,5 @@
-// The possible outcomes of an append: committed, never written, or written but not replicated in time.
+// Handles the three possible outcomes of an append to __consumer_offsets: committed, never written, or written but not
+// replicated in time.
 
 #include <algorithm>
 #include <iterator>

@@ -48,7 +48,8 @@ void apply_offset(ShardState& shard, OffsetRecord record, int64_t producer_id, I
   const AppendId id = append == nullptr ? 0 : append->id;
   if (append != nullptr) append->offsets.push_back(record.key);
   if (!record.offset) return save_pending(append, shard.offsets.remove(record.key, id));
-  // Offsets without a group create a "simple" group, which has no members.
+  // Committing an offset for an unknown group creates a "simple" group, which has no members. Consumers that assign
+  // partitions manually store their offsets this way.
   if (find_group(shard, record.key.group) == nullptr) {
     put_group(shard, record.key.group, append).kind.emplace<ClassicGroup>();
   }
@@ -112,7 +113,7 @@ void apply_consumer(ShardState& shard, const ParsedConsumerGroupRecord& record, 
     remove_group(shard, record.group, append);
 }
 
-// Applies a share group or streams group record.
+// Applies a share group or streams group record. A tombstone of type `metadata_record_type` deletes the group.
 template <class Kind, class Record>
 void apply_group_record(ShardState& shard, const Record& record, int16_t last_record, InFlightAppend* append) {
   Group* group = find_group(shard, record.group);
@@ -133,7 +134,8 @@ void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlig
   std::vector<PendingOffsetUndo> ended = shard.offsets.end_transaction(producer_id);
   if (committed) {
     for (const PendingOffsetUndo& entry : ended) {
-      // The later record wins: keep an offset that was committed outside the transaction after the pending one.
+      // The later record in the log wins, as it does in compaction: if another offset for this partition was written
+      // after the transaction's offset, keep the newer offset.
       const OffsetEntry* existing = shard.offsets.find(entry.key.group, entry.key.topic, entry.key.partition);
       if (existing != nullptr && existing->latest && existing->latest->sequence > entry.offset->sequence) continue;
       shard.offsets.put(entry.key, *entry.offset, append == nullptr ? 0 : append->id);
@@ -151,7 +153,8 @@ bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value
     log_error("group coordinator: skipped an unreadable __consumer_offsets record: {}", parsed.error());
     return false;
   }
-  // A new leader serves the groups in its log immediately; only offsets stay hidden until their records are committed.
+  // A new leader serves the groups in its log immediately, even if their records are above the high watermark. Only
+  // offsets are tracked as uncommitted while loading.
   InFlightAppend* const group_append = shard.phase == Phase::loading ? nullptr : append;
   if (auto* offset = std::get_if<OffsetRecord>(&*parsed)) {
     apply_offset(shard, std::move(*offset), producer_id, append);

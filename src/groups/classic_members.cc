@@ -42,7 +42,7 @@ ConsumerMember joined(const ConsumerMember& before, const JoinGroupRequest& requ
   classic.session_timeout_ms = request.session_timeout_ms;
   std::set<std::string_view> seen;
   for (const auto& offered : request.protocols) {
-    if (!seen.insert(offered.name).second) continue;  // ignore duplicates
+    if (!seen.insert(offered.name).second) continue;  // ignore duplicate protocol names
     auto& supported = classic.supported_protocols.emplace_back();
     supported.name = offered.name;
     supported.metadata = offered.metadata;
@@ -103,7 +103,8 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
   response.protocol_type = "consumer";
   response.protocol_name = request.protocols.front().name;
   reply_when_committed(turn, call, std::move(change), std::move(response));
-  // The member may have replaced the last member that used the consumer protocol.
+  // A rejoining static member may have replaced the last member that used the consumer protocol, in which case the
+  // group can be downgraded.
   const ConsumerGroup updated_group = *find_consumer(turn.shard, group_id);
   if (may_downgrade(turn.shard.config, updated_group)) downgrade(turn, GroupChange(group_id, updated_group));
   return {};
@@ -197,7 +198,7 @@ void leave_consumer_group(Turn& turn, const Call& call, const protocol::LeaveGro
       member_response.error_code = ErrorCode::fenced_instance_id;
     } else if (std::ranges::count(leaving, member->id) == 0) {
       log_info("group {}: member {} left; reason: {}", request.group_id, member->id,
-               identity.reason.value_or("none given"));
+               identity.reason.value_or("not provided"));
       leaving.push_back(member->id);
     }
   }

@@ -67,7 +67,7 @@ bool conflicts_with_cleanup(const ShardState& shard, const Request& request) {
 
 bool belongs_to_deleted_topic(const ShardState& shard, const std::string& topic, const CommittedOffset& offset) {
   const auto [first, last] = shard.cleanup.deleted_topics.equal_range(topic);
-  // An offset with another topic id belongs to a new topic with the same name.
+  // An offset with a different topic id belongs to a recreated topic with the same name and must be kept.
   return std::any_of(
       first, last, [&](const auto& deleted) { return offset.topic_id.is_zero() || offset.topic_id == deleted.second; });
 }

@@ -19,9 +19,11 @@ class Tombstones {
   [[nodiscard]] bool is_full() const { return in_flight_bytes_ + bytes_ >= max_in_flight_bytes; }
   // Whether no tombstones are buffered or in flight.
   [[nodiscard]] bool is_idle() const { return in_flight_bytes_ + bytes_ == 0; }
-  // Returns false if the limit has been reached. Adding a key twice is harmless.
+  // Adds a tombstone for the offset. Returns false, without adding it, if the limit on in-flight bytes has been
+  // reached. Adding a key twice is harmless.
   [[nodiscard]] bool add(const OffsetKey& key);
-  // Adds the tombstones for the group itself. Call it after adding the group's offsets.
+  // Adds the tombstones for the group's metadata records. Call this after adding the tombstones for the group's
+  // offsets.
   void add(const Group& group);
   // Appends the buffered tombstones, if any, as one batch.
   void flush();
@@ -36,16 +38,18 @@ class Tombstones {
   size_t in_flight_bytes_ = 0;
 };
 
+// Appends tombstones for the queued cleanup work, up to the limit on in-flight bytes.
 void continue_cleanup(Turn& turn);
 // Fails the pending DeleteGroups requests after an append has failed or timed out. Other cleanup work resumes later.
 void interrupt_cleanup(Turn& turn, ErrorCode error);
 
-// Whether the offset belongs to a deleted topic and its tombstone has not been written yet.
+// Whether the offset belongs to a deleted topic whose offset tombstones are still being written.
 [[nodiscard]] bool belongs_to_deleted_topic(const ShardState& shard, const std::string& topic,
                                             const CommittedOffset& offset);
 
-// Filters out the offsets of deleted topics with the same name, which would make consumers of the recreated topic skip
-// records. A coordinator that moves or is loading during a topic deletion keeps such offsets until they expire.
+// Hides offsets that were committed for an earlier, deleted topic with the same name. Otherwise consumers of the
+// recreated topic would resume from those stale offsets and skip records. Stale offsets remain, until they expire, if
+// the coordinator was moving or loading when the topic was deleted.
 class TopicOffsetFilter {
  public:
   // A zero `id` means the topic that currently has this name.
@@ -59,8 +63,9 @@ class TopicOffsetFilter {
   Uuid id_;
 };
 
-// Whether the request must be retried after the cleanup. Otherwise a member would see a partially deleted group, or a
-// tombstone for a deleted topic could remove an offset of the recreated topic.
+// Whether the request must get a retriable error until the cleanup has finished. If the request were handled now, a
+// member could see a partially deleted group, or a tombstone for a deleted topic could remove an offset of the
+// recreated topic.
 [[nodiscard]] bool conflicts_with_cleanup(const ShardState& shard, const Request& request);
 
 // The steps of continue_cleanup().

@@ -1,5 +1,5 @@
-// Feeds random requests, timer ticks and append results to a coordinator shard. It must not crash or respond to a
-// request twice, and replaying the log after each input must restore the same offsets.
+// Feeds random requests, timer ticks and append results to a coordinator shard. The shard must not crash or respond to
+// a request twice, and replaying the log after each input must restore the same offsets.
 
 #include <cstddef>
 #include <cstdint>
@@ -139,7 +139,7 @@ void replay_append(CoordinatorShard& shard, const Append& append) {
   }
 }
 
-// Replays malformed records: the input, split into keys and values.
+// Splits the fuzzer input into arbitrary keys and values, and replays them as records.
 void replay_malformed(ByteView bytes) {
   CoordinatorShard shard = shard_for_test();
   protocol::Reader reader(bytes);

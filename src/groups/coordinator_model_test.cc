@@ -1,5 +1,6 @@
-// Random clients, compared with a naive model: acknowledged commits must exist, failed ones must not, and a restart at
-// any time must restore the state of the log. Every failure reports its seed.
+// Runs random client operations against the coordinator and compares its offsets with a simple reference model.
+// Acknowledged offset commits must be visible, failed commits must not, and a restart at any time must restore the
+// state in the log. Every failure reports its seed.
 
 #include <gtest/gtest.h>
 
@@ -114,7 +115,7 @@ class CoordinatorScenario {
     client.id.clear();
     client.generation = -1;
   }
-  // Reads the generations from JoinGroup responses.
+  // Updates each client's member id, generation and leader from its JoinGroup response, if the response has arrived.
   void collect_join_responses() {
     std::erase_if(joining_, [&](const auto& entry) {
       if (!world_.has_response(entry.first)) return false;
@@ -174,13 +175,14 @@ class CoordinatorScenario {
     sent_.push_back({token, [=, this] {
                        if (world_.take_response<MarkerWritten>(token).error_code != ErrorCode::none) return;
                        const auto txn_offsets = std::exchange(pending_[txn_marker.producer_id.value()], {});
-                       // Offsets only increase, so the largest is the latest commit.
+                       // This test commits strictly increasing offsets, so the largest offset is the most recent
+                       // commit.
                        for (const auto& [key, offset] : txn_offsets)
                          if (txn_marker.is_commit) acknowledged_[key] = std::max(acknowledged_[key], offset);
                      }});
     process_responses();
   }
-  // Requests take effect in the order in which they were sent.
+  // Applies the responses received so far to the model, in the order in which their requests were sent.
   void process_responses() {
     std::erase_if(sent_, [&](const SentRequest& entry) {
       if (!world_.has_response(entry.token)) return false;
@@ -267,7 +269,7 @@ class CoordinatorScenario {
   TestWorld world_;
   std::deque<Member> clients_;
   std::map<GroupTopicPartition, int64_t> acknowledged_;
-  std::map<int64_t, std::map<GroupTopicPartition, int64_t>> pending_;  // by producer
+  std::map<int64_t, std::map<GroupTopicPartition, int64_t>> pending_;  // by producer id
   std::vector<SentRequest> sent_;
   std::map<ReplyToken, Member*> joining_;
   int64_t next_offset_ = 0;

@@ -45,7 +45,8 @@ protocol::FindCoordinatorResponse find_coordinator(
     coordinator.host = std::move(location.host);
     coordinator.port = location.port;
     coordinator.error_code = location.error;
-    // In version 4 and later, Kafka leaves the message empty. We set it only if there is additional information.
+    // In version 4 and later, Kafka leaves the error message empty. Moldau sets a message only if it adds information
+    // to the error code.
     coordinator.error_message = location.message.value_or("");
   }
   return response;

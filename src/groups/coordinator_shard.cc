@@ -176,7 +176,7 @@ Output CoordinatorShard::unload() {
 
 Output CoordinatorShard::step(const Call& call, const Request& request, int64_t now_ms) {
   Turn turn{*state_, now_ms, call.memory_alarm};
-  if (state_->phase == Phase::running && state_->in_flight.empty()) continue_cleanup(turn);  // after a failed append
+  if (state_->phase == Phase::running && state_->in_flight.empty()) continue_cleanup(turn);  // retry failed tombstones
   if (state_->phase == Phase::unloaded)
     reply(turn, call.token, make_error_response(request, call.version, ErrorCode::not_coordinator));
   else if (state_->phase == Phase::loading || is_blocked_by_alarm(*state_, call, request) ||

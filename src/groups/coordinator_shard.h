@@ -1,9 +1,9 @@
 // The group coordinator for one partition of __consumer_offsets. It serves classic groups, consumer groups (KIP-848),
 // share groups (KIP-932), streams groups (KIP-1071), and the offsets of all but share groups.
 //
-// The broker has one instance for each such partition that it leads, on the partition's owning shard. The coordinator
-// does no I/O and never reads the clock: the caller passes in the current time and gets back records to append and
-// responses to send.
+// The broker has one CoordinatorShard for each __consumer_offsets partition that it leads, on the partition's owning
+// shard. The coordinator does no I/O and never reads the clock: the caller passes in the current time and gets back
+// records to append and responses to send.
 //
 // - Load: call replay() for every record of the partition and replay_transaction_marker() for every control record, in
 //   log order, then finish_loading(). Call begin_uncommitted() at the high watermark if records follow it. Requests get
@@ -52,14 +52,14 @@ class CoordinatorShard {
   CoordinatorShard(CoordinatorShard&&) noexcept;
   CoordinatorShard& operator=(CoordinatorShard&&) noexcept;
 
-  // Applies one record of the log, in log order. `producer_id` is that of a transactional batch, else -1: transactional
-  // offsets stay pending until the transaction's marker. Returns false if the record is invalid; the coordinator then
-  // skips it.
+  // Applies one record of the log, in log order. `producer_id` is the batch's producer id if the batch is
+  // transactional, and -1 otherwise. Transactional offsets stay pending until the transaction marker is replayed.
+  // Returns false if the record is invalid and was skipped.
   bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
   // Applies a COMMIT or ABORT marker of this partition.
   void replay_transaction_marker(int64_t producer_id, bool committed);
-  // Marks the records replayed after this call as not yet known to be committed. Returns the id to pass to
-  // on_committed() once they are.
+  // Marks all records replayed after this call as uncommitted (above the high watermark). Returns the id to pass to
+  // on_committed() when the high watermark has passed those records.
   AppendId begin_uncommitted();
   // Call this after the last record. All members get a full session timeout from now. May return appends, because
   // groups above group.max.size rebalance.
@@ -74,8 +74,9 @@ class CoordinatorShard {
   // Returns tombstones for the offsets of deleted topics.
   Output on_topics_deleted(std::span<const DeletedTopic> topics, int64_t now_ms);
 
-  // Reports that the share coordinator has initialized the group's state for these partitions; see Output::initialize.
-  // Empty `partitions` means that the request failed, and the next heartbeat retries.
+  // Reports that the share coordinator has initialized the group's state for these partitions, as requested by an
+  // InitializeShareState in the Output. Empty `partitions` means that initialization failed, and the next heartbeat
+  // retries it.
   Output on_initialized(const std::string& group, const Partitions& partitions, int64_t now_ms);
 
   // When to call tick() next, on the caller's clock; null if there is no deadline.

@@ -66,7 +66,7 @@ namespace moldau::groups {
 
 using protocol::ErrorCode;
 using ReplyToken = uint64_t;
-using AppendId = uint64_t;  // consecutive numbers; 0: none
+using AppendId = uint64_t;  // assigned sequentially; 0 means no append
 
 // The broker's settings, with Kafka's names and defaults.
 struct GroupConfig {
@@ -75,7 +75,7 @@ struct GroupConfig {
   int32_t initial_rebalance_delay_ms = 3'000;  // group.initial.rebalance.delay.ms
   int32_t max_group_size = 2'147'483'647;      // group.max.size
   int32_t new_member_join_timeout_ms =
-      300'000;  // constant in Kafka: session timeout of a member until its first rebalance completes
+      300'000;  // session timeout of a new member until its first rebalance completes; not configurable in Kafka
   int32_t offset_metadata_max_length = 4'096;             // offset.metadata.max.bytes; Kafka counts UTF-16 code units
   int64_t offsets_retention_ms = 10'080LL * 60'000;       // offsets.retention.minutes
   int64_t offsets_retention_check_interval_ms = 600'000;  // offsets.retention.check.interval.ms
@@ -91,7 +91,7 @@ struct Call {
   int16_t version = 0;
   std::string client_id;
   std::string client_host;
-  AlarmLevel memory_alarm = AlarmLevel::none;  // on this node; see groups/growth.h
+  AlarmLevel memory_alarm = AlarmLevel::none;  // this node's alarm level; see groups/growth.h
   protocol::ResponseBudget* budget = nullptr;  // limits describe and OffsetFetch responses; null: unlimited
 };
 
@@ -100,15 +100,16 @@ struct GroupPage {
   std::optional<std::string> after{};
 };
 
-// One group of an OffsetFetch request (see offset_fetch_versions.h). Topics are given by name; an additional id must
-// match the id with which the offset was committed. Null topics request all offsets.
+// One group of an OffsetFetch request (see offset_fetch_versions.h). Topics are identified by name. If a topic also has
+// an id, that id must match the topic id stored with the offset. A null topic list requests all of the group's offsets.
 struct OffsetFetchGroup {
   protocol::OffsetFetchRequest::OffsetFetchRequestGroup group;
   bool require_stable = false;
 };
 
-// A TxnOffsetCommit request with the verification guard obtained from the log before the transaction was verified
-// (KIP-890), or 0 if there is none.
+// A TxnOffsetCommit request and its verification guard (KIP-890), or 0 if there is no guard. The broker obtains the
+// guard from the log before verifying the transaction, so that the append is rejected if the transaction ends in the
+// meantime.
 struct TransactionalCommit {
   protocol::TxnOffsetCommitRequest request;
   uint64_t verification_guard = 0;
@@ -121,8 +122,8 @@ struct MatchedTopics {
   int64_t metadata_offset = 0;
 };
 // A ConsumerGroupHeartbeat request. Regex resolution can be slow, so it runs outside the coordinator. If the member's
-// regular expression is unresolved or stale, the coordinator changes nothing and responds with RegexToMatch. The broker
-// then resubmits the heartbeat with `matched` set.
+// regular expression is unresolved or stale, the coordinator changes nothing and responds with UnresolvedRegex. The
+// broker then resubmits the heartbeat with `matched` set.
 struct ConsumerHeartbeat {
   protocol::ConsumerGroupHeartbeatRequest request;
   std::optional<MatchedTopics> matched{};
@@ -148,13 +149,14 @@ struct ShareGroupTopicsRequest {
   std::vector<Uuid> remove;
 };
 struct ShareGroupTopicsResponse {
-  ErrorCode error_code = ErrorCode::none;  // GROUP_ID_NOT_FOUND if it is not a share group
+  ErrorCode error_code = ErrorCode::none;  // GROUP_ID_NOT_FOUND if there is no such share group
   ShareGroupTopicMap topics;
 };
 
-// The broker passes on only valid requests and handles the rest itself: DescribeGroups and DeleteGroups contain only
-// groups of this partition; OffsetCommit (with topic names and, if known, ids), TransactionalCommit and OffsetDelete
-// contain only existing partitions. A TransactionMarker ends a transaction in this partition.
+// The broker validates requests and forwards only the valid parts to the coordinator. DescribeGroups and DeleteGroups
+// contain only groups of this __consumer_offsets partition. OffsetCommit (with topic names and, if known, ids),
+// TransactionalCommit and OffsetDelete contain only existing partitions. A TransactionMarker ends a transaction in this
+// __consumer_offsets partition.
 using Request =
     std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
                  protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, GroupPage, protocol::DeleteGroupsRequest,
@@ -170,7 +172,7 @@ struct StreamsHeartbeatResult {
   protocol::StreamsGroupHeartbeatResponse response;
   std::vector<protocol::CreateTopicsRequest::CreatableTopic> missing_topics;
 };
-// In the same order as Request.
+// The response types, in the same order as the alternatives of Request, followed by UnresolvedRegex.
 using Response =
     std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
                  protocol::LeaveGroupResponse, protocol::DescribeGroupsResponse, protocol::ListGroupsResponse,
@@ -205,7 +207,7 @@ struct Append {
   AppendId id = 0;
   std::vector<CoordinatorRecord> records;
   std::optional<TransactionalProducer> producer;
-  std::optional<protocol::TransactionMarker> marker;  // to be written instead of records
+  std::optional<protocol::TransactionMarker> marker;  // if set, this marker is written instead of records
 };
 
 // Partitions that a share group is about to consume for the first time. The caller has the share coordinator initialize
@@ -213,10 +215,11 @@ struct Append {
 struct InitializeShareState {
   std::string group;
   Partitions partitions;
-  // Partitions added to these topics start at offset 0 (KAFKA-20742); others follow share.auto.offset.reset.
+  // Topics for which the group already has state. New partitions of these topics start at offset 0 (KAFKA-20742);
+  // partitions of other topics follow share.auto.offset.reset.
   std::set<Uuid> known_topics;
 };
-// Requests deletion of a deleted share group's state for these partitions.
+// Tells the caller to delete the share coordinator's state for these partitions, because the share group was deleted.
 struct DeleteShareState {
   std::string group;
   Partitions partitions;
@@ -244,7 +247,7 @@ struct CommittedOffset {
   int64_t commit_timestamp_ms = -1;
   int64_t expire_timestamp_ms = -1;  // -1: none; set by clients in OffsetCommit v2 to v4
   Uuid topic_id;                     // zero: committed before topic ids existed
-  uint64_t sequence = 0;             // position of its record in the log, counted in replayed records
+  uint64_t sequence = 0;             // orders commits: the number of records replayed up to this commit
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };
 
@@ -256,7 +259,8 @@ struct GroupStats {
   std::map<std::pair<std::string_view, std::string_view>, uint64_t> groups;
   uint64_t offsets = 0;
   uint64_t members = 0;
-  // Completed classic rebalances and group epoch bumps; since loading, like the counters below.
+  // The number of completed classic rebalances plus group epoch bumps. This counter and those below start at 0 when the
+  // shard is loaded.
   uint64_t rebalances = 0;
   uint64_t committed_offsets = 0;
   uint64_t expired_offsets = 0;

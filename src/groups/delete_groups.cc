@@ -16,7 +16,8 @@ ErrorCode validate_deletion(const Group* group) {
   return is_empty(*group) ? ErrorCode::none : ErrorCode::non_empty_group;
 }
 
-// Returns false if the tombstone limit was reached first.
+// Adds tombstones for the group's committed and pending transactional offsets. Returns false if the limit on in-flight
+// tombstones was reached before all were added.
 bool add_offsets(const OffsetStore& offsets, const std::string& group_id, Tombstones& tombstones) {
   if (const TopicOffsets* topics = offsets.group_offsets(group_id))
     for (const auto& [topic, partitions] : *topics)

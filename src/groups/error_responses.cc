@@ -31,7 +31,7 @@ Response error_response_for(const SyncGroupRequest&, int16_t, ErrorCode code) {
 }
 Response error_response_for(const HeartbeatRequest&, int16_t, ErrorCode code) {
   HeartbeatResponse response;
-  // Members keep their session while the coordinator loads.
+  // As in Kafka, heartbeats succeed while the coordinator is loading, so that members keep their sessions.
   if (code != ErrorCode::coordinator_load_in_progress) response.error_code = code;
   return response;
 }

@@ -161,7 +161,7 @@ TEST(CoordinatorShard, rejects_all_requests_except_heartbeats_while_loading) {
   EXPECT_EQ(std::get<OffsetDeleteResponse>(response_to(OffsetDeleteRequest{}, 0)).error_code, loading);
   EXPECT_EQ(std::get<FetchedGroup>(response_to(fetch_request("g", "t", {0}), 8)).error_code, loading);
   const auto old = std::get<FetchedGroup>(response_to(fetch_request("g", "t", {0}), 1));
-  EXPECT_EQ(old.error_code, ErrorCode::none);  // version 1 has no such field
+  EXPECT_EQ(old.error_code, ErrorCode::none);  // version 1 has no group-level error code
   EXPECT_EQ(old.topics[0].partitions[0].error_code, loading);
   DescribeGroupsRequest describe_request;
   describe_request.groups = {"g"};

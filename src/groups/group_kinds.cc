@@ -56,7 +56,7 @@ bool is_empty(const Group& group) {
 bool is_subscribed(const Group& group, std::string_view topic) {
   return std::visit(Overloaded{[&](const ClassicGroup& classic) { return is_subscribed(classic, topic); },
                                [&](const ConsumerGroup& consumer) { return consumer.is_subscribed(topic); },
-                               [](const ShareGroup&) { return false; },  // no committed offsets
+                               [](const ShareGroup&) { return false; },  // has no committed offsets
                                [&](const StreamsGroup& streams) { return is_subscribed(streams, topic); }},
                     group.kind);
 }

@@ -143,7 +143,7 @@ InFlightAppend& downgrade(Turn& turn, GroupChange change) {
   log_info("group {}: downgraded from a consumer group to a classic group with {} members", id,
            ref.group.members.size());
   prepare_rebalance(turn, ref);
-  // Look the append up again, because the rebalance may have added more.
+  // Find the append again by id, because prepare_rebalance() may have queued more appends.
   return *std::ranges::find(turn.shard.in_flight, append, &InFlightAppend::id);
 }
 

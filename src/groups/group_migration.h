@@ -17,13 +17,15 @@ namespace moldau::groups {
 // configuration or the members do not allow it.
 [[nodiscard]] result<GroupChange, GroupError> upgrade(Turn& turn, const std::string& group_id,
                                                       const ClassicGroup& group);
-// Fails pending JoinGroup and SyncGroup requests with REBALANCE_IN_PROGRESS. Call it before committing the upgrade.
+// Fails the classic group's pending JoinGroup and SyncGroup requests with REBALANCE_IN_PROGRESS and restarts its
+// members' sessions. Call this before appending the upgrade.
 void release_classic_members(Turn& turn, const std::string& group_id);
 
 // Whether the group is non-empty, all members use the classic protocol and share an assignor, and
 // group.consumer.migration.policy and group.max.size allow a downgrade.
 [[nodiscard]] bool may_downgrade(const GroupConfig& config, const ConsumerGroup& group);
-// Adds the conversion to `change`, appends it, and starts a rebalance of the resulting classic group.
+// Converts the consumer group to a classic group: appends the records of `change` together with the conversion records,
+// then starts a rebalance.
 InFlightAppend& downgrade(Turn& turn, GroupChange change);
 
 }  // namespace moldau::groups

@@ -79,7 +79,8 @@ TEST_F(GroupMigrationTest, consumer_group_is_downgraded_when_only_classic_member
   EXPECT_EQ(assigned_count(join_and_sync(classic)), 0u);
   consumer.heartbeat();
   consumer.heartbeat();
-  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::rebalance_in_progress) << "its target partitions have been released";
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::rebalance_in_progress)
+      << "the classic member's target partitions have been released";
   EXPECT_EQ(assigned_count(join_and_sync(classic)), 2u);
 
   consumer.leave();
@@ -92,7 +93,7 @@ TEST_F(GroupMigrationTest, consumer_group_is_downgraded_when_only_classic_member
   EXPECT_EQ(type(), "classic Stable") << "the group is stored with its last assignment";
 }
 
-// Otherwise its members would fall back to auto.offset.reset.
+// If the offsets were hidden while the group is being recreated, its members would fall back to auto.offset.reset.
 TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_recreated) {
   consumer.heartbeat();
   consumer.leave();
@@ -134,7 +135,7 @@ TEST_F(GroupMigrationTest, migration_policy_can_disable_migration) {
   EXPECT_EQ(old.take_join_response().error_code, ErrorCode::inconsistent_group_protocol);
 }
 
-TEST_F(GroupMigrationTest, a_classic_member_gets_its_id_before_its_subscription_is_read) {
+TEST_F(GroupMigrationTest, member_id_required_is_returned_before_the_subscription_is_parsed) {
   consumer.heartbeat();
   JoinGroupRequest request = classic.join_request();
   request.protocols.front().metadata = {};
@@ -157,7 +158,8 @@ TEST_F(GroupMigrationTest, failed_upgrade_restores_the_classic_group) {
   EXPECT_EQ(type(), "classic Stable");
   EXPECT_EQ(classic_heartbeat(classic), ErrorCode::none);
   world.advance(classic.session_timeout_ms + 1);
-  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::unknown_member_id) << "its session still expires";
+  EXPECT_EQ(classic_heartbeat(classic), ErrorCode::unknown_member_id)
+      << "the restored member's session must still expire";
 }
 
 TEST_F(GroupMigrationTest, classic_members_that_do_not_rejoin_are_removed) {

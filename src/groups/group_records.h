@@ -18,16 +18,16 @@
 
 namespace moldau::groups {
 
-// Uses version 4 of the value, which has the topic id, or version 1 if the client set an expiry time, which only that
-// version can store.
+// Builds an offset commit record. The value uses version 4, which has the topic id, unless the client set an expiry
+// time, which only version 1 can store.
 [[nodiscard]] CoordinatorRecord offset_record(const OffsetKey& key, const CommittedOffset& offset);
 [[nodiscard]] CoordinatorRecord offset_tombstone(const OffsetKey& key);
 
-// A version 3 group metadata record. Uses `assignments`, keyed by member id, instead of the members' current
-// assignments; members without an entry get an empty one.
+// Builds a version 3 group metadata record. Uses `assignments`, keyed by member id, instead of the members' current
+// assignments; members without an entry get an empty assignment.
 [[nodiscard]] CoordinatorRecord group_record(const std::string& group_id, const ClassicGroup& group,
                                              const std::map<std::string, Bytes>& assignments);
-// A new group: generation 0, no members.
+// Builds the group metadata record for a new group, with generation 0 and no members.
 [[nodiscard]] CoordinatorRecord new_group_record(const std::string& group_id, const ClassicGroup& group);
 [[nodiscard]] CoordinatorRecord group_tombstone(const std::string& group_id);
 
@@ -58,7 +58,8 @@ struct UnknownRecord {
 using ParsedRecord = std::variant<OffsetRecord, ClassicGroupRecord, ParsedConsumerGroupRecord, ParsedShareGroupRecord,
                                   ParsedStreamsGroupRecord, UnknownRecord>;
 
-// On failure, returns a loggable description of why the record is invalid.
+// Parses a __consumer_offsets record; a null `value` is a tombstone. On failure, returns a loggable description of why
+// the record is invalid.
 [[nodiscard]] result<ParsedRecord, std::string> parse_record(ByteView key, std::optional<ByteView> value);
 
 }  // namespace moldau::groups

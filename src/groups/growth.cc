@@ -5,7 +5,8 @@
 namespace moldau::groups {
 namespace {
 
-// How a request grows an existing group. Each value is the lowest alarm level that rejects it.
+// How a request grows an existing group. Each enumerator's value is the lowest alarm level at which such a request is
+// rejected.
 enum class Growth : uint8_t {
   new_entries = std::to_underlying(AlarmLevel::no_new_members),
   larger_entries = std::to_underlying(AlarmLevel::no_growth),
@@ -44,7 +45,8 @@ bool is_member_unchanged(const protocol::ShareGroupHeartbeatRequest& request, co
   return are_topics_unchanged(request.subscribed_topic_names, member.topics);
 }
 
-// Task offsets are not compared: they are only hints, which the heartbeat handler drops instead.
+// Task offsets are not compared. They are only assignment hints, so during a memory alarm the heartbeat handler ignores
+// them instead of rejecting the request.
 bool is_member_unchanged(const protocol::StreamsGroupHeartbeatRequest& request, const StreamsMember& member) {
   const auto is_known = [&member](const auto& tag) {
     const auto it = member.client_tags.find(tag.key);

@@ -1,5 +1,5 @@
-// Request handlers, each defined in the file of the same name. A handler either adds its response to the turn or parks
-// the request. step() calls them only while the shard is running.
+// Request handlers, each defined in the file of the same name. A handler either adds its response to
+// EventContext::output or defers the response. step() calls the handlers only while the shard is running.
 #pragma once
 
 #include <span>
@@ -35,12 +35,12 @@ void restart_streams_sessions(Turn& turn, const std::string& group_id, const Str
 void on_streams_timeout(Turn& turn, const DeadlineKey& key);
 void on_share_state_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions);
 
-// Deletes expired offsets, and groups that have none left (KIP-211).
+// Deletes expired offsets, and empty groups that have no offsets left (KIP-211).
 void expire_offsets(Turn& turn);
 void schedule_expiry(Turn& turn);
 void delete_topics(Turn& turn, std::span<const DeletedTopic> topics);
 
-// The possible outcomes of an append.
+// Handlers for the three possible outcomes of an append.
 void commit_append(Turn& turn, AppendId id);
 void revert_appends(Turn& turn, AppendId first, ErrorCode error);  // `first` and all later appends
 void time_out_append(Turn& turn, AppendId id);

@@ -72,7 +72,7 @@ void load(TestWorld& world, std::string_view key, std::string_view value, int64_
 
 TEST(Replay, reads_offsets_of_every_version) {
   TestWorld world;
-  // Group "g", topic "t", partitions 0 to 5; the first two bytes of a value are its version.
+  // Group "g", topic "t", partitions 0 to 4; the first two bytes of a value are its version.
   load(world,
        "00000001670001740000"
        "0000",
@@ -161,7 +161,7 @@ TEST(Replay, skips_invalid_records) {
   EXPECT_FALSE(shard.replay(from_hex("0001000567"), std::nullopt));
   EXPECT_FALSE(shard.replay(from_hex("000200016700"), from_hex("0009")));
   EXPECT_FALSE(shard.replay(from_hex("0002000167"), from_hex("0003ffff")));
-  EXPECT_TRUE(shard.replay(from_hex("0063000167"), from_hex("0000")));  // a type from a future release
+  EXPECT_TRUE(shard.replay(from_hex("0063000167"), from_hex("0000")));  // a record type from a future release
   EXPECT_EQ(shard.stats().unknown_records, 1u);
   EXPECT_EQ(shard.durable_state(), "");
 }
@@ -238,7 +238,7 @@ TEST(Replay, reads_wait_until_offsets_above_the_high_watermark_are_committed) {
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
-// The previous leader may have acknowledged the second commit.
+// The previous leader may have acknowledged the second commit, so returning the first offset could rewind the consumer.
 TEST(Replay, reads_return_the_latest_offset_after_a_replication_timeout) {
   TestWorld world;
   Member simple{world};
@@ -262,7 +262,7 @@ TEST(Replay, group_above_the_high_watermark_is_served_immediately) {
   EXPECT_EQ(world.round_trip<protocol::ListGroupsResponse>(GroupPage{}, 5).groups.size(), 1u);
 }
 
-TEST(Replay, an_assignment_above_the_high_watermark_waits_until_it_is_committed) {
+TEST(Replay, sync_group_waits_until_an_assignment_above_the_high_watermark_is_committed) {
   TestWorld world;
   Member a{world};
   stabilize(world, {&a});

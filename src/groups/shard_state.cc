@@ -63,7 +63,8 @@ InFlightAppend& append(Turn& turn, std::vector<CoordinatorRecord> records,
   ShardState& shard = turn.shard;
   InFlightAppend& in_flight = begin_append(shard);
   const int64_t producer_id = producer ? producer->id.value() : -1;
-  // The host fails an append that cannot be encoded, along with all later appends, which may depend on it.
+  // If any record could not be encoded, apply none of them. The caller fails such an append, along with all later
+  // appends, which may depend on it.
   const bool is_encoded = std::ranges::all_of(records, protocol::is_encoded<CoordinatorRecord>);
   for (const CoordinatorRecord& record : std::span(records).first(is_encoded ? records.size() : 0)) {
     const bool is_group_value = load_be<int16_t>(record.key.data()) == 2 && record.value;
@@ -102,7 +103,7 @@ InFlightAppend& append_marker(Turn& turn, const protocol::TransactionMarker& mar
   return in_flight;
 }
 
-static Uuid random_uuid(ShardState& shard) {  // version 4
+static Uuid random_uuid(ShardState& shard) {  // RFC 4122 version 4
   const uint64_t high = (shard.random() & ~uint64_t{0xF000}) | 0x4000;
   const uint64_t low = (shard.random() & 0x3FFF'FFFF'FFFF'FFFF) | 0x8000'0000'0000'0000;
   return {static_cast<int64_t>(high), static_cast<int64_t>(low)};

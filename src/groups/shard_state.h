@@ -1,5 +1,5 @@
-// The internal state of a coordinator shard: groups, offsets, deadlines, in-flight appends, and the turn that handles
-// one event. Private to this directory.
+// The internal state of a coordinator shard (groups, offsets, deadlines and in-flight appends), and the EventContext
+// that is passed to every handler. Private to this directory.
 #pragma once
 
 #include <deque>
@@ -32,7 +32,7 @@ struct Group {
 };
 
 // Continuations: work to do when an append commits or fails, in addition to sending its responses.
-struct PendingAssignment {  // for the leader's SyncGroup
+struct PendingAssignment {  // the assignment from the leader's SyncGroup request, while it is being persisted
   std::string group;
   int32_t generation = 0;
   std::map<std::string, Bytes> assignments;
@@ -63,7 +63,7 @@ struct InFlightAppend {
   std::vector<std::unique_ptr<Group>> removed_groups;  // previous state of each removed or changed group
   std::vector<DeferredReply> replies;
   Continuation then;
-  size_t cleanup_bytes = 0;   // see cleanup.h
+  size_t cleanup_bytes = 0;   // size of the cleanup tombstones in this append; see cleanup.h
   bool is_timed_out = false;  // the append was not committed in time
 };
 
@@ -72,7 +72,7 @@ struct Cleanup {
   struct Deletion {  // a DeleteGroups request
     Call call;
     protocol::DeleteGroupsResponse response;
-    size_t done = 0;  // number of results completed
+    size_t done = 0;  // number of groups already processed
   };
   std::deque<Deletion> deletions;
   std::optional<std::string> partially_deleted_group;
@@ -96,24 +96,26 @@ struct ShardState {
   std::deque<InFlightAppend> in_flight;
   AppendId last_append = 0;
   // The append id that represents the records loaded above the high watermark, or 0 once they are committed. The
-  // previous leader may already have acknowledged them to clients.
+  // previous leader may already have acknowledged those records to clients.
   AppendId uncommitted_tail = 0;
   bool is_tail_timed_out = false;
-  uint64_t replayed = 0;    // number of records replayed so far; determines their order
+  uint64_t replayed = 0;    // number of records applied so far; see CommittedOffset::sequence
   uint64_t rebalances = 0;  // see GroupStats
   uint64_t committed_offsets = 0;
   uint64_t expired_offsets = 0;
   uint64_t unknown_records = 0;
 };
 
-// The context for handling one event.
+// The context for handling one event: a request, a timer tick or the result of an append. Handlers add their appends
+// and responses to `output`.
 struct Turn {
   ShardState& shard;
   int64_t now_ms = 0;
   AlarmLevel memory_alarm = AlarmLevel::none;  // set only for requests
   Output output{};
 
-  // An ordinary heartbeat can grow an assignment once new topics appear, so the memory alarm defers assignment.
+  // Whether a new target assignment may be computed. When new topics appear, even an unchanged heartbeat can enlarge
+  // the assignment, so assignment is deferred at the highest memory alarm level.
   [[nodiscard]] bool may_assign() const { return memory_alarm < AlarmLevel::no_growth; }
 };
 
@@ -145,7 +147,8 @@ InFlightAppend& append_marker(Turn& turn, const protocol::TransactionMarker& mar
 // Registers a new in-flight append.
 InFlightAppend& begin_append(ShardState& shard);
 
-// Applies one record. `append` is null if the record is committed; otherwise it receives the undo information.
+// Applies one record. `append` is null if the record is committed; otherwise the undo information is saved in `append`.
+// Returns false if the record cannot be parsed.
 bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value, int64_t producer_id,
                   InFlightAppend* append);
 // Applies a transaction marker, which commits or discards the producer's pending offsets.

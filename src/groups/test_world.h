@@ -26,7 +26,7 @@ struct LoggedRecord {
   std::optional<bool> is_commit{};  // set only for a transaction marker, which has no record
 };
 
-// A shard without topics.
+// Creates a coordinator shard with an empty metadata image.
 inline CoordinatorShard shard_for_test(GroupConfig config = {}) {
   return {std::move(config), [] { return uint64_t{0}; },
           [] { return std::make_shared<const metadata::MetadataImage>(); }};
@@ -102,7 +102,7 @@ class TestWorld {
     now_ms = until;
   }
 
-  // While held, appends wait for commit(), fail() or time_out(), in order.
+  // After hold(), appends are queued until the test completes them, oldest first, with commit(), fail() or time_out().
   void hold() { is_holding_ = true; }
   void release() {
     is_holding_ = false;

@@ -1,13 +1,13 @@
 // Encodes and decodes the __consumer_offsets records of groups whose state spans multiple records: consumer (KIP-848),
 // share and streams groups.
 //
-// The record type identifies the value schema. The key contains the group id and, for some types, a `part`: a member id
-// or a regular expression. The record struct of each group type must provide:
+// The record type identifies the value schema. The key contains the group id and, for some types, a `subkey`: a member
+// id or a regular expression. The record struct of each group type must provide:
 //
 //   using Value = std::variant<...>;                  one alternative per record type
-//   static constexpr std::array types_with_part{...};
+//   static constexpr std::array types_with_subkey{...};
 //   int16_t type;
-//   std::string part;                                 empty for group-level records
+//   std::string subkey;                               empty for group-level records
 //   std::optional<Value> value;                       null: tombstone
 #pragma once
 

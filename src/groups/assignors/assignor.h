@@ -1,7 +1,7 @@
 // Server-side partition assignors for consumer groups (KIP-848). They are pure functions of the members, their
 // subscriptions and the previous target assignment.
 //
-// Each partition of a subscribed topic gets exactly one owner, which subscribes to the topic.
+// Each partition of a subscribed topic is assigned to exactly one of the topic's subscribers.
 //
 // - `uniform` balances the partitions with as few moves as possible. Afterward, no member has two more partitions
 //   than another member that could own one of them.

@@ -87,7 +87,7 @@ TEST(UniformAssignor, moves_only_surplus_partitions_to_a_new_member) {
 }
 
 TEST(UniformAssignor, balances_transitively_across_heterogeneous_subscriptions) {
-  // Only b can take partitions from a, and only c from b.
+  // Only member b can take partitions from member a, and only member c can take partitions from b.
   const AssignorInput group{.members = {subscriber("a", {t1}, {{t1, {0, 1, 2, 3, 4, 5}}}),
                                         subscriber("b", {t1, t2}, {{t2, {0, 1, 2, 3}}}), subscriber("c", {t2})},
                             .partition_counts = {{t1, 6}, {t2, 4}}};
@@ -202,9 +202,9 @@ void check_owners(const AssignorInput& input, const std::vector<PartitionsPtr>& 
   EXPECT_EQ(owners_in(input, assignment).size(), partitions);
 }
 
-// Balance: no member has two more partitions than a member that could own one of them. Stickiness: a partition moved
-// only if that improved the balance, that is, moving it back would give the previous owner more than the current owner
-// has now.
+// Checks balance: no partition's owner has two or more partitions more than another subscriber of the topic. Checks
+// stickiness: a partition moved only if that improved the balance, that is, its new owner ends up with no more
+// partitions than its previous owner.
 void check_balance(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
   for (const auto& [partition, owner] : owners_in(input, assignment)) {
     const std::size_t load = size_of(*assignment[owner]);
@@ -265,7 +265,8 @@ TEST(Assignors, invariants_hold_under_random_group_changes) {
       check_balance(group.input(), assignment);
       if (same_subscriptions) check_minimal_moves(group.input(), assignment);
       group.accept(assignment);
-      EXPECT_EQ(assign(Assignor::uniform, group.input()), assignment) << "the same pointers when nothing has changed";
+      EXPECT_EQ(assign(Assignor::uniform, group.input()), assignment)
+          << "unchanged assignments must be returned as the same pointers";
       for (int changes = 1 + step % 3; changes > 0; --changes) group.change();
     }
   }

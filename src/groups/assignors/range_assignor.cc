@@ -9,7 +9,7 @@
 namespace moldau::groups {
 namespace {
 
-// The unassigned partitions of a topic and the number of subscribers still to be served.
+// The unassigned partitions of a topic, and the number of subscribers that have not received a range yet.
 struct UnassignedRange {
   int32_t first_partition = 0;
   int32_t partitions = 0;

@@ -44,9 +44,9 @@ class UniformAssignment {
 
   const AssignorInput& input_;
   const IndexedSubscriptions subscriptions_;
-  std::vector<std::vector<SubscriptionIndex>> subscriptions_by_topic_;  // by topic
-  std::vector<std::set<Load>> loads_;                                   // member loads by subscription
-  std::vector<int32_t> min_loads_;                                      // contiguous cache of each set's minimum
+  std::vector<std::vector<SubscriptionIndex>> subscriptions_by_topic_;
+  std::vector<std::set<Load>> loads_;  // member loads by subscription
+  std::vector<int32_t> min_loads_;     // cached minimum of each set in loads_
   Owners owners_;
   Owners previous_owners_;  // only owners that are still subscribed
   std::vector<Member> members_;
@@ -89,8 +89,9 @@ void UniformAssignment::assign_unowned() {
   }
 }
 
-// Always moves partitions from the most loaded member to the least loaded, to avoid moves that must be undone. A donor
-// may then become eligible to receive partitions from others, hence the outer loop.
+// Always moves partitions from the most loaded member to the least loaded, to avoid moves that must be undone. A member
+// that gave up partitions may then become eligible to receive partitions from others, so the outer loop repeats until
+// nothing moves.
 void UniformAssignment::balance() {
   for (bool has_moved = true; has_moved;) {
     has_moved = false;

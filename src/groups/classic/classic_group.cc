@@ -195,7 +195,7 @@ std::string select_protocol(const ClassicGroup& group) {
       best = protocol.name;
     }
   }
-  return std::string(best);  // every candidate is supported by all members, so the leader lists it
+  return std::string(best);  // never unset: all members, including the leader, support every protocol with votes
 }
 
 void transition(ClassicGroup& group, ClassicState state, int64_t now_ms) {

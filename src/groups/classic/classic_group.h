@@ -28,7 +28,7 @@ struct MemberProtocol {
 
 struct ClassicMember {
   std::string id;
-  std::optional<std::string> instance_id;  // static members (KIP-345)
+  std::optional<std::string> instance_id;  // set for static members (KIP-345)
   std::string client_id;
   std::string client_host;
   int32_t rebalance_timeout_ms = 0;
@@ -54,12 +54,12 @@ struct ClassicGroup {
   std::map<std::string, ClassicMember, std::less<>> members;
   std::map<std::string, std::string, std::less<>> static_members;  // instance id to member id
   std::map<std::string, int32_t, std::less<>> protocol_support;    // protocol name to number of supporting members
-  std::set<std::string, std::less<>> pending_join;                 // got MEMBER_ID_REQUIRED and have not rejoined yet
+  std::set<std::string, std::less<>> pending_join;                 // member ids issued with MEMBER_ID_REQUIRED
   std::set<std::string, std::less<>> pending_sync;         // members of this generation that have not synced yet
   int32_t awaiting_join = 0;                               // number of members with a parked JoinGroup
   bool new_member_added = false;                           // since the last check of the initial delay
-  int32_t initial_delay_ms = 0;                            // initial rebalance (KIP-134): current delay,
-  int32_t initial_remaining_ms = 0;                        // and the maximum remaining extension
+  int32_t initial_delay_ms = 0;                            // current initial rebalance delay (KIP-134)
+  int32_t initial_remaining_ms = 0;                        // how much longer that delay may be extended
   std::optional<std::set<std::string>> subscribed_topics;  // null: unknown
   uint64_t next_join_order = 0;
   int64_t metadata_bytes = 0;  // total over all members
@@ -75,30 +75,34 @@ struct ClassicGroup {
 [[nodiscard]] bool is_leader(const ClassicGroup& group, std::string_view member_id);
 [[nodiscard]] bool uses_consumer_protocol(const ClassicGroup& group);
 
-// Returns NONE, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
+// Checks that the member belongs to the group. Returns NONE, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if the instance
+// id now belongs to a different member id (KIP-345).
 [[nodiscard]] ErrorCode validate_member(const ClassicGroup& group, std::string_view member_id,
                                         const std::optional<std::string>& instance_id);
 // Whether a member with this protocol type and these protocols is compatible with the group.
 [[nodiscard]] bool supports_protocols(const ClassicGroup& group, std::string_view protocol_type,
                                       const std::vector<MemberProtocol>& protocols);
 
-// Adds a member. The first one determines the group's protocol type and becomes leader.
+// Adds a member. The first member determines the group's protocol type and becomes the leader.
 ClassicMember& add_member(ClassicGroup& group, ClassicMember member, std::string_view protocol_type);
 // Removes a member or pending member. If it was the leader, the member that joined first takes over.
 void remove_member(ClassicGroup& group, std::string_view member_id);
 void set_protocols(ClassicGroup& group, ClassicMember& member, std::vector<MemberProtocol> protocols);
-// Parks a JoinGroup request, or clears it (null). Returns the previously parked request.
+// Stores the member's JoinGroup request until the join phase completes; a null `parked` clears the stored request.
+// Returns the previously stored request.
 std::optional<ParkedRequest> park_join(ClassicGroup& group, ClassicMember& member, std::optional<ParkedRequest> parked);
 
 [[nodiscard]] bool all_members_joined(const ClassicGroup& group);
 [[nodiscard]] int32_t rebalance_timeout_ms(const ClassicGroup& group);
-// Keeps the leader if it has rejoined; otherwise elects the first member that has. Returns false if none has.
+// Keeps the current leader if it has rejoined; otherwise elects the longest-standing member that has rejoined. Returns
+// false if no member has rejoined.
 bool elect_joined_leader(ClassicGroup& group);
 // Selects the protocol with the most votes among those that all members support. The leader's preference breaks ties.
 [[nodiscard]] std::string select_protocol(const ClassicGroup& group);
 
 void transition(ClassicGroup& group, ClassicState state, int64_t now_ms);
-// Starts the next generation: completing_rebalance with the selected protocol, or empty if there are no members.
+// Bumps the generation. The group selects a protocol and transitions to CompletingRebalance, or transitions to Empty if
+// it has no members.
 void begin_generation(ClassicGroup& group, int64_t now_ms);
 void refresh_subscribed_topics(ClassicGroup& group);
 [[nodiscard]] bool is_subscribed(const ClassicGroup& group, std::string_view topic);

@@ -16,7 +16,8 @@ DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const Cla
   description.group_id = id;
   description.group_state = state_name(group.state);
   description.protocol_type = group.protocol_type.value_or("");
-  // The protocol, and with it each member's metadata, is final only in a stable group.
+  // The selected protocol and the members' metadata are reported only for a stable group, because a rebalance may
+  // change them.
   const bool is_stable = group.state == ClassicState::stable;
   if (is_stable) description.protocol_data = group.protocol_name.value_or("");
   part.add(description);

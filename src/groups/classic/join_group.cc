@@ -67,8 +67,8 @@ bool metadata_fits(const ShardState& shard, ClassicGroup& group, const JoinConte
          std::cmp_less_equal(group.metadata_bytes + added_bytes, shard.config.max_classic_group_bytes);
 }
 
-// Stores the request's protocols and timeouts and parks the request. If the member already has a parked request from
-// another connection, that one gets REBALANCE_IN_PROGRESS.
+// Stores the request's protocols and timeouts and defers the response. If the member already has a pending JoinGroup
+// request from another connection, the older request gets REBALANCE_IN_PROGRESS.
 void update_member(Turn& turn, const ClassicRef& ref, ClassicMember& member, const JoinContext& join) {
   set_protocols(ref.group, member, join.protocols);
   member.rebalance_timeout_ms = join.rebalance_timeout_ms;
@@ -97,7 +97,7 @@ void add_and_rebalance(Turn& turn, const ClassicRef& ref, const JoinContext& joi
   rebalance_or_complete(turn, ref);
 }
 
-// A restarted static member joins without a member id and gets a new one, which fences the old id (KIP-345). This does
+// A restarted static member joins without a member id and gets a new id, which fences the old id (KIP-345). This does
 // not trigger a rebalance if the group is stable and its selected protocol is unchanged. In version 9 and later, the
 // response tells the leader to skip the assignment (KIP-814).
 void replace_static_member(Turn& turn, const ClassicRef& ref, const JoinContext& join, const std::string& old_id,
@@ -129,7 +129,8 @@ void replace_static_member(Turn& turn, const ClassicRef& ref, const JoinContext&
   restart_session(turn, ref, member);
   update_member(turn, ref, member, join);
 
-  // The leader may be computing an assignment for the old member id, which would leave the new id without partitions.
+  // Restart the rebalance: the leader may be computing an assignment for the old member id, which would leave the new
+  // id without partitions.
   if (group.state == completing_rebalance) return prepare_rebalance(turn, ref);
   if (group.state != stable) return maybe_complete_join(turn, ref);
   if (group.protocol_name != select_protocol(group)) return rebalance_or_complete(turn, ref);

@@ -38,7 +38,7 @@ TEST(JoinGroup, member_id_is_not_required_before_version_4) {
   world.advance(3'000);
   const auto joined = a.take_join_response();
   EXPECT_EQ(joined.error_code, ErrorCode::none);
-  EXPECT_FALSE(joined.protocol_type.has_value());  // version 3 has no such field
+  EXPECT_FALSE(joined.protocol_type.has_value());  // version 3 has no protocol type field
   EXPECT_EQ(joined.member_id, joined.leader);
 }
 
@@ -76,7 +76,7 @@ TEST(JoinGroup, rejects_invalid_requests_like_kafka) {
 
 TEST(JoinGroup, errors_match_the_request_version) {
   TestWorld world;
-  JoinGroupRequest request;  // all fields have defaults, as in the "sweep-JoinGroup" frames
+  JoinGroupRequest request;  // all fields have defaults, as in the recorded "sweep-JoinGroup" requests
   const auto v6_response = world.round_trip<JoinGroupResponse>(request, 6);
   EXPECT_EQ(v6_response.error_code, ErrorCode::invalid_group_id);
   EXPECT_EQ(v6_response.protocol_name, "");
@@ -182,13 +182,13 @@ TEST(JoinGroup, retried_join_returns_the_same_generation) {
   world.advance(10'000);
   a.take_join_response();
   b.take_join_response();
-  b.join();  // CompletingRebalance, unchanged metadata
+  b.join();  // rejoin with unchanged metadata during CompletingRebalance
   EXPECT_EQ(b.take_join_response().generation_id, 1);
   a.join();
   EXPECT_EQ(a.take_join_response().members.size(), 2u);
   a.sync();
   a.take_sync_response();
-  b.join();  // Stable: a follower with unchanged metadata
+  b.join();  // a follower rejoins a Stable group with unchanged metadata
   EXPECT_EQ(b.take_join_response().generation_id, 1);
 }
 
@@ -212,7 +212,7 @@ TEST(JoinGroup, cooperative_members_rejoin_with_their_partitions_and_keep_them) 
   stabilize(world, {&a});
   b.join();
   EXPECT_EQ(a.heartbeat(), ErrorCode::rebalance_in_progress);
-  EXPECT_EQ(a.commit("t", 0, 5), ErrorCode::none);  // it still owns its partitions, so it may commit
+  EXPECT_EQ(a.commit("t", 0, 5), ErrorCode::none);  // the member still owns its partitions
   a.protocols = {{"cooperative-sticky", to_bytes("owns t-0 t-1")}};
   a.join();
   const auto joined = a.take_join_response();
@@ -224,7 +224,7 @@ TEST(JoinGroup, cooperative_members_rejoin_with_their_partitions_and_keep_them) 
   EXPECT_EQ(as_text(b.take_sync_response().assignment), "parts of " + b.id);
 }
 
-TEST(JoinGroup, second_join_request_replaces_the_parked_one) {
+TEST(JoinGroup, second_join_request_replaces_the_pending_request) {
   TestWorld world;
   Member a{world}, b{world};
   stabilize(world, {&a, &b});

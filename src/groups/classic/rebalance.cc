@@ -181,7 +181,7 @@ void complete_join(Turn& turn, const ClassicRef& ref) {
     log_info("group {}: generation {} has no members", ref.id, group.generation);
     append(turn, {group_record(ref.id, group, {})});
   } else {
-    log_info("group {}: generation {} with {} members", ref.id, group.generation, group.members.size());
+    log_info("group {}: stabilized generation {} with {} members", ref.id, group.generation, group.members.size());
     propagate_generation(turn, ref);
   }
 }
@@ -241,7 +241,7 @@ void session_expired(Turn& turn, const std::string& group_id, const std::string&
   if (member == nullptr) return;
   const bool is_waiting = !member->is_new && (member->awaiting_join || member->awaiting_sync);
   if (is_waiting || MOLDAU_MUTANT("session-never-ends"))
-    return;  // a parked request counts as a heartbeat; its response restarts the session timer
+    return;  // a pending JoinGroup or SyncGroup counts as a heartbeat; its response restarts the session timer
   log_info("group {}: removed member {}: no heartbeat within its session timeout", group_id, member_id);
   remove_and_rebalance(turn, ref, member_id);
 }

@@ -19,7 +19,8 @@ void restart_session(Turn& turn, const ClassicRef& ref, const ClassicMember& mem
 void restart_session(Turn& turn, const ClassicRef& ref, const ClassicMember& member, int64_t timeout_ms);
 void cancel_session(Turn& turn, const ClassicRef& ref, const std::string& member_id);
 
-// Completes the member's parked request, if any.
+// Sends the response to the member's pending JoinGroup or SyncGroup request, if any. complete_parked_sync() returns
+// whether a request was pending.
 void complete_parked_join(Turn& turn, const ClassicRef& ref, ClassicMember& member,
                           protocol::JoinGroupResponse response);
 bool complete_parked_sync(Turn& turn, ClassicMember& member, protocol::SyncGroupResponse response);
@@ -45,7 +46,7 @@ void remove_and_rebalance(Turn& turn, const ClassicRef& ref, const std::string& 
 void fail_assignment(Turn& turn, const ClassicRef& ref, ErrorCode error);
 // Completes the parked SyncGroup requests with their assignments and transitions the group to Stable.
 void propagate_assignment(Turn& turn, const ClassicRef& ref, const std::map<std::string, Bytes>& assignments);
-// Records that the member has synced, and cancels the sync deadline once all members have.
+// Records that the member has sent SyncGroup, and cancels the sync deadline once all members have done so.
 void mark_synced(Turn& turn, const ClassicRef& ref, const std::string& member_id);
 
 // Timeout handlers.

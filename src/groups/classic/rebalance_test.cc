@@ -10,7 +10,7 @@ TEST(InitialRebalance, is_extended_while_members_join_up_to_the_rebalance_timeou
   std::vector<Member> members(10, Member{world});
   for (Member& member : members) member.rebalance_timeout_ms = 10'000;
   const int64_t start = world.now_ms;
-  for (Member& member : members) {  // one per second
+  for (Member& member : members) {  // one member joins per second
     member.join();
     if (members[0].joined()) break;
     world.advance(1'000);
@@ -25,7 +25,7 @@ TEST(InitialRebalance, is_not_extended_without_new_members) {
   Member a{world}, b{world};
   a.join();
   b.join();
-  world.advance(3'000);  // b joined during the first delay, which extends it
+  world.advance(3'000);  // member b joined during the initial delay, so the delay is extended
   EXPECT_FALSE(a.joined());
   world.advance(3'000);
   EXPECT_TRUE(a.joined());
@@ -72,7 +72,7 @@ TEST(Rebalance, removes_members_that_do_not_rejoin_within_the_max_rebalance_time
   EXPECT_EQ(b.take_join_response().error_code, ErrorCode::unknown_member_id);
 }
 
-TEST(Rebalance, the_first_member_to_rejoin_replaces_a_missing_leader) {
+TEST(Rebalance, oldest_rejoined_member_replaces_a_leader_that_did_not_rejoin) {
   TestWorld world;
   Member a{world}, b{world}, c{world};
   stabilize(world, {&a, &b});
@@ -110,7 +110,7 @@ TEST(Session, a_commit_extends_the_session) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
 }
 
-TEST(Session, member_with_a_parked_join_needs_no_heartbeats) {
+TEST(Session, member_with_a_pending_join_request_needs_no_heartbeats) {
   TestWorld world;
   Member a{world}, b{world};
   a.rebalance_timeout_ms = b.rebalance_timeout_ms = 60'000;
@@ -150,7 +150,7 @@ TEST(Sync, removes_members_that_do_not_sync_within_the_rebalance_timeout) {
   while (!a.joined()) world.advance(500);
   a.take_join_response();
   b.take_join_response();
-  b.sync();  // the leader never syncs, though it is alive
+  b.sync();  // the leader keeps heartbeating but never sends SyncGroup
   for (int i = 0; i < 14; ++i) {
     world.advance(1'000);
     EXPECT_EQ(a.heartbeat(), ErrorCode::none);
@@ -176,7 +176,7 @@ TEST(Rebalance, the_last_member_leaving_empties_the_group) {
   EXPECT_EQ(b.generation, 3);
 }
 
-TEST(Rebalance, a_group_rebalances_when_a_member_joins_and_when_one_dies) {
+TEST(Rebalance, group_rebalances_on_member_join_and_on_session_expiry) {
   TestWorld world;
   Member a{world}, b{world}, c{world}, d{world};
   stabilize(world, {&a, &b, &c});
@@ -188,7 +188,7 @@ TEST(Rebalance, a_group_rebalances_when_a_member_joins_and_when_one_dies) {
     EXPECT_EQ(as_text(member->take_sync_response().assignment), "parts of " + member->id);
   world.advance(6'000);
   for (Member* member : {&a, &b, &d}) EXPECT_EQ(member->heartbeat(), ErrorCode::none);
-  world.advance(4'000);  // c is dead
+  world.advance(4'000);  // member c's session expires
   for (Member* member : {&a, &b, &d}) EXPECT_EQ(member->heartbeat(), ErrorCode::rebalance_in_progress);
   for (Member* member : {&a, &b, &d}) member->join();
   EXPECT_EQ(a.take_join_response().members.size(), 3u);

@@ -35,7 +35,7 @@ TEST(StaticMember, rejoins_after_a_restart_without_a_rebalance) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   b.sync();
   EXPECT_EQ(as_text(b.take_sync_response().assignment), "parts of " + old_id);
-  // The log contains the new id.
+  // The new member id was persisted, so it survives a coordinator restart.
   world.restart();
   EXPECT_EQ(b.heartbeat(), ErrorCode::none);
 }
@@ -83,7 +83,7 @@ TEST(StaticMember, a_replaced_member_is_fenced_in_all_requests) {
   EXPECT_EQ(next.heartbeat(), ErrorCode::none);
 }
 
-TEST(StaticMember, parked_request_of_a_replaced_member_is_fenced) {
+TEST(StaticMember, pending_request_of_a_replaced_member_is_fenced) {
   TestWorld world;
   Member a = static_member(world, "one"), b = static_member(world, "two");
   stabilize(world, {&a, &b});

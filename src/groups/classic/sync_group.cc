@@ -1,5 +1,5 @@
-// SyncGroup, versions 0 to 5. Members wait for the leader's assignment, which is committed to the log before any member
-// receives it, so that it survives a coordinator failover.
+// SyncGroup, versions 0 to 5. Members wait for the leader's assignment. The coordinator commits the assignment to the
+// log before sending it to any member, so that the assignment survives a coordinator failover.
 
 #include "base/log.h"
 #include "base/mutant.h"
@@ -65,13 +65,15 @@ void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& 
     response.protocol_type = group->protocol_type;
     response.protocol_name = group->protocol_name;
     response.assignment = member.assignment;
-    // After a failover, this generation may exist only in the new partition leader's log. If that record were lost, the
-    // generation id would be reused for a different assignment, so wait until it is committed.
+    // After a failover, this generation's group metadata record may exist only in the new partition leader's log. If
+    // that record were lost, the generation id would be reused for a different assignment, so wait until the record is
+    // committed.
     if (turn.shard.uncommitted_tail == 0) return send_sync_response(turn, parked, std::move(response));
     if (turn.shard.is_tail_timed_out) return reject_sync(ErrorCode::coordinator_not_available);
     return reply_after_commit(turn, call, std::move(response));
   }
-  // If the member already has a parked request from another connection, that one gets REBALANCE_IN_PROGRESS.
+  // If the member already has a pending SyncGroup request from another connection, the older request gets
+  // REBALANCE_IN_PROGRESS.
   complete_parked_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});
   member.awaiting_sync = parked;
   if (is_leader(*group, member.id)) store_assignment(turn, ref, request);

@@ -5,7 +5,7 @@
 namespace moldau::groups {
 namespace {
 
-// A group of two members that have joined but not synced; a is the leader.
+// A group of two members that have joined but not synced; member `a` is the leader.
 struct JoinedGroupFixture {
   TestWorld world;
   Member a{world}, b{world};
@@ -44,7 +44,7 @@ TEST(SyncGroup, late_followers_get_their_assignment_from_the_stable_group) {
   b.pending_token = world.send(b.sync_request(), 4);
   const auto response = b.take_sync_response();
   EXPECT_EQ(as_text(response.assignment), "parts of " + b.id);
-  EXPECT_FALSE(response.protocol_name.has_value());  // version 4 has no such field
+  EXPECT_FALSE(response.protocol_name.has_value());  // version 4 has no protocol name field
 }
 
 TEST(SyncGroup, rejects_invalid_requests_like_kafka) {
@@ -68,7 +68,7 @@ TEST(SyncGroup, rejects_invalid_requests_like_kafka) {
   EXPECT_EQ(error_for([](auto&) {}), ErrorCode::rebalance_in_progress);
 }
 
-TEST(SyncGroup, new_rebalance_fails_parked_sync_requests) {
+TEST(SyncGroup, new_rebalance_fails_pending_sync_requests) {
   JoinedGroupFixture joined;
   auto& [world, a, b] = joined;
   b.sync();
@@ -137,7 +137,7 @@ TEST(SyncGroup, omitted_members_get_an_empty_assignment) {
 TEST(Heartbeat, rejects_invalid_requests_like_kafka) {
   JoinedGroupFixture joined;
   auto& [world, a, b] = joined;
-  EXPECT_EQ(a.heartbeat(), ErrorCode::none);  // valid even before the assignment
+  EXPECT_EQ(a.heartbeat(), ErrorCode::none);  // heartbeats are accepted during CompletingRebalance
   const auto error_for = [&](auto change) {
     HeartbeatRequest request;
     request.group_id = "g";

@@ -93,7 +93,7 @@ struct ConsumerClient {
   }
 };
 
-// Every client sends heartbeats, five seconds apart, until the group is stable.
+// Has every client send `rounds` heartbeats, five seconds apart. The default is enough for the group to stabilize.
 inline void run_heartbeats(TestWorld& world, const std::vector<ConsumerClient*>& clients, int rounds = 12) {
   for (int i = 0; i < rounds; ++i) {
     world.advance(5'000);

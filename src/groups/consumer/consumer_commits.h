@@ -37,6 +37,8 @@ std::vector<TopicIdPartition> partitions_of(const Request& request, const metada
 // with an older epoch if it already owned the partitions in that epoch (KIP-1251). Returns NONE, UNKNOWN_MEMBER_ID,
 // STALE_MEMBER_EPOCH, UNSUPPORTED_VERSION or, for classic protocol members, ILLEGAL_GENERATION.
 [[nodiscard]] ErrorCode validate_commit(const ConsumerGroup& group, const OffsetCommitContext& commit);
+// Validates the member id and epoch of an OffsetFetch request; a request with neither is always accepted. Returns NONE,
+// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH or, for classic protocol members, ILLEGAL_GENERATION.
 [[nodiscard]] ErrorCode validate_fetch(const ConsumerGroup& group, const std::optional<std::string>& member_id,
                                        int32_t member_epoch);
 

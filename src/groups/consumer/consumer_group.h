@@ -2,11 +2,11 @@
 //
 // Three epochs drive a group. The group epoch, `epoch`, is bumped when members, subscriptions or topic metadata change.
 // `target_epoch` is the group epoch for which the target assignment was computed. A member's epoch advances to the
-// target epoch once it has revoked the partitions that move to other members, so a rebalance does not pause members
-// that keep their partitions.
+// target epoch once the member has revoked the partitions that move to other members, so a rebalance does not pause
+// members that keep their partitions.
 //
-// A group is modified only by applying records (consumer_group_records.h). It is built from persistent maps, so the
-// copy kept for rolling back an append is cheap.
+// A group is modified only by applying records (consumer_group_records.h). Its maps are persistent (structurally
+// shared), so the copy of the group that is kept for rolling back an append is cheap.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,7 @@ using SubscriptionPtr = std::shared_ptr<const Subscription>;
 enum class MemberState : int8_t {
   stable = 0,
   unrevoked_partitions = 1,   // must revoke partitions before advancing its epoch
-  unreleased_partitions = 2,  // waiting for other members to revoke its new partitions
+  unreleased_partitions = 2,  // waiting for the previous owners to revoke the member's new partitions
   unknown = 127,              // written by a newer release
 };
 
@@ -78,7 +78,7 @@ using ConsumerMemberPtr = std::shared_ptr<const ConsumerMember>;
 // The topics that matched a regular expression.
 struct ResolvedRegex {
   std::vector<std::string> topics;  // sorted
-  int64_t version = 0;              // offset of the metadata image
+  int64_t version = 0;              // metadata offset at which the regex was resolved
   int64_t timestamp_ms = 0;
 };
 using ResolvedRegexPtr = std::shared_ptr<const ResolvedRegex>;
@@ -92,11 +92,11 @@ struct TopicIdPartition {
 class ConsumerGroup {
  public:
   int32_t epoch = 1;
-  int64_t metadata_hash = 0;  // of the subscribed topics (KIP-1101)
+  int64_t metadata_hash = 0;  // hash of the subscribed topics' metadata (KIP-1101)
   int32_t target_epoch = 0;
   int64_t target_computed_ms = 0;                    // 0: the next target may be computed immediately
-  bool has_partition_metadata = false;               // has a pre-4.1 record that needs a tombstone
-  PersistentMap<std::string, PartitionsPtr> target;  // by member
+  bool has_partition_metadata = false;               // a pre-4.1 partition metadata record needs a tombstone
+  PersistentMap<std::string, PartitionsPtr> target;  // target assignment by member id
   PersistentMap<std::string, ResolvedRegexPtr> resolved_regexes;
   // Version of the topic metadata when `metadata_hash` was last checked; 0 forces a check. Not persisted.
   uint64_t checked_topics_version = 0;
@@ -136,7 +136,7 @@ class ConsumerGroup {
   PersistentMap<std::string, ConsumerMemberPtr> members_;
   // The remaining fields are derived from `members_`.
   PersistentMap<std::string, std::string> static_members_;            // instance id to member id
-  PersistentMap<SubscriptionPtr, int32_t, ByContent> subscriptions_;  // interned, with member counts
+  PersistentMap<SubscriptionPtr, int32_t, ByContent> subscriptions_;  // member count per distinct subscription
   PersistentMap<TopicIdPartition, int32_t> owner_counts_;             // number of owners per partition
   size_t classic_members_ = 0;
 };

@@ -140,7 +140,8 @@ class ConsumerScenario {
     request.group_ids = {"g"};
     return world_.round_trip<ConsumerGroupDescribeResponse>(request, 1).groups.at(0);
   }
-  // Ignores members that the coordinator has removed, which may not yet know that they lost their partitions.
+  // Checks that no partition has two owners. Ignores members that the coordinator has removed, because they may not yet
+  // know that they lost their partitions.
   void check_owners() {
     std::map<std::string, int32_t> members;
     for (const auto& member : describe().members) members[member.member_id] = member.member_epoch;

@@ -12,7 +12,8 @@ using namespace protocol;
 
 using Owned = std::vector<ConsumerGroupCurrentMemberAssignmentValue::TopicPartitions>;
 
-// Releases before 4.2 do not store per-partition assignment epochs; the member epoch is the conservative default.
+// Kafka releases before 4.2 do not store per-partition assignment epochs. The member epoch is a safe default, because
+// it rejects all offset commits with an older epoch.
 PartitionEpochs epochs_of(const Owned& topics, int32_t member_epoch) {
   PartitionEpochs all;
   for (const auto& topic : topics) {

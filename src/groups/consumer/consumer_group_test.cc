@@ -36,7 +36,7 @@ TEST_F(ConsumerGroupTest, first_member_gets_all_partitions_immediately) {
   EXPECT_EQ(a.epoch, 2);
   EXPECT_EQ(a.owned.size(), 6u);
   EXPECT_EQ(describe_consumers(world).group_state, "Stable");
-  EXPECT_FALSE(a.heartbeat().assignment) << "nothing has changed";
+  EXPECT_FALSE(a.heartbeat().assignment) << "an unchanged assignment must not be resent";
 }
 
 TEST_F(ConsumerGroupTest, second_member_gets_partitions_only_after_the_first_revokes_them) {
@@ -50,7 +50,7 @@ TEST_F(ConsumerGroupTest, second_member_gets_partitions_only_after_the_first_rev
   EXPECT_EQ(revocation.member_epoch, 2) << "the epoch advances only after the revocation";
   EXPECT_EQ(a.owned.size(), 3u);
   b.heartbeat();
-  EXPECT_EQ(b.owned.size(), 0u) << "a has not acknowledged the revocation yet";
+  EXPECT_EQ(b.owned.size(), 0u) << "member a has not acknowledged the revocation yet";
   a.heartbeat();
   EXPECT_EQ(a.epoch, 3);
   b.heartbeat();
@@ -58,7 +58,7 @@ TEST_F(ConsumerGroupTest, second_member_gets_partitions_only_after_the_first_rev
   EXPECT_EQ(describe_consumers(world).group_state, "Stable");
 }
 
-TEST_F(ConsumerGroupTest, members_that_join_within_the_interval_are_assigned_together) {
+TEST_F(ConsumerGroupTest, members_that_join_within_the_assignment_interval_are_assigned_together) {
   a.heartbeat();
   b.heartbeat();
   EXPECT_EQ(describe_consumers(world).group_state, "Assigning");
@@ -126,7 +126,7 @@ TEST_F(ConsumerGroupTest, a_wrong_epoch_fences_the_member) {
   EXPECT_EQ(response.error_code, ErrorCode::fenced_member_epoch);
   EXPECT_THAT(*response.error_message, HasSubstr("greater member epoch (7)"));
   a.heartbeat();
-  EXPECT_EQ(a.owned.size(), 6u) << "it may rejoin with epoch 0";
+  EXPECT_EQ(a.owned.size(), 6u) << "a fenced member may rejoin with epoch 0";
 }
 
 TEST_F(ConsumerGroupTest, new_partitions_and_topics_are_assigned) {
@@ -165,7 +165,7 @@ TEST_F(ConsumerGroupTest, rejoining_static_member_keeps_its_assignment) {
   restarted.instance_id = "two";
   restarted.heartbeat();
   EXPECT_EQ(restarted.owned, owned);
-  EXPECT_EQ(b.heartbeat().error_code, ErrorCode::unreleased_instance_id) << "while the instance id is in use";
+  EXPECT_EQ(b.heartbeat().error_code, ErrorCode::unreleased_instance_id) << "the instance id is still in use";
 }
 
 TEST_F(ConsumerGroupTest, uses_the_preferred_server_assignor) {

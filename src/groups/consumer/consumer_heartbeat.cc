@@ -17,7 +17,8 @@ namespace {
 using protocol::ConsumerGroupHeartbeatRequest;
 using protocol::ConsumerGroupHeartbeatResponse;
 
-// A member that is waiting for partitions heartbeats more often, to shorten the time that they go unconsumed.
+// The heartbeat interval for a member that is waiting for partitions. Frequent heartbeats shorten the time that those
+// partitions go unconsumed.
 constexpr int32_t waiting_interval_ms = 1'000;
 
 bool waits_for_partitions(const ConsumerGroup& group, const ConsumerMember& member) {
@@ -199,7 +200,7 @@ result<void, GroupError> leave(Turn& turn, const Call& call, const ConsumerGroup
     leaving_member.epoch = static_leave_epoch;
     leaving_member.revoking.clear();
     for (auto& [topic_id, epochs] : leaving_member.assigned)
-      for (auto& [partition, epoch] : epochs) epoch = 0;  // lets its replacement commit their offsets
+      for (auto& [partition, epoch] : epochs) epoch = 0;  // lets the replacement member commit offsets (KIP-1251)
     GroupChange change(request.group_id, *group);
     change.write_assignment(leaving_member);
     reply_when_committed(turn, call, std::move(change), std::move(response));

@@ -12,7 +12,8 @@ namespace {
 using protocol::ConsumerProtocolAssignment;
 using protocol::ConsumerProtocolSubscription;
 
-// Both messages start with a version. Newer versions only append fields, so they are parsed as the latest known one.
+// Subscriptions and assignments both start with a version. Newer versions only append fields, so an unknown version is
+// parsed as the latest known version.
 template <class Message>
 std::optional<Message> parse(ByteView bytes) {
   if (bytes.size() < 2) return std::nullopt;

@@ -12,10 +12,10 @@
 
 namespace moldau::groups {
 
-// Returns null if the bytes are not a valid subscription.
+// Returns null if `metadata` is not a valid subscription.
 [[nodiscard]] std::optional<protocol::ConsumerProtocolSubscription> parse_subscription(ByteView metadata);
-// Returns the assigned partitions, skipping unknown topics. Returns null if the bytes are not a valid assignment, or if
-// they contain user data from a custom assignor, which the coordinator could not preserve.
+// Returns the assigned partitions, skipping unknown topics. Returns null if `assignment` is malformed, or if it
+// contains user data from a custom assignor, which the coordinator could not preserve.
 [[nodiscard]] std::optional<Partitions> parse_assignment(ByteView assignment, const metadata::MetadataImage& image);
 // Encodes an assignment with the same version as the member's subscription.
 [[nodiscard]] Bytes encode_assignment(const Partitions& partitions, ByteView subscription,

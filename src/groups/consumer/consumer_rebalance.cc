@@ -22,7 +22,7 @@ void drop_unused_regexes(GroupChange& change) {
     if (change.group().regex_subscriber_count(regex) == 0) change.delete_regex(regex);
 }
 
-// Returns whether the topics have changed.
+// Stores the topics that match a regular expression. Returns whether they differ from the previously stored topics.
 bool store_resolved_regex(const Turn& turn, GroupChange& change, const MatchedTopics& matched) {
   const ResolvedRegexPtr* before = change.group().resolved_regexes.find(matched.regex);
   const bool has_changed = before == nullptr || (*before)->topics != matched.topics;
@@ -87,7 +87,7 @@ result<void, GroupError> reconcile_member(Turn& turn, GroupChange& change, const
         GroupError{next.error(), "The member is in an unknown state. It must abandon its partitions and rejoin."});
   if (is_same_assignment(*next, *member)) return {};
   change.write_assignment(*next);
-  if (next->classic) return {};  // covered by the JoinGroup and SyncGroup timeouts
+  if (next->classic) return {};  // classic members use the JoinGroup and SyncGroup timeouts instead
   if (next->state == MemberState::unrevoked_partitions)
     turn.shard.deadlines.set(revocation_key(change.id(), member_id), turn.now_ms + next->rebalance_timeout_ms);
   else

@@ -1,6 +1,6 @@
 // The rebalance steps of a consumer group (KIP-848), shared by the consumer and classic protocols: a subscription
 // change bumps the group epoch, which triggers a new target assignment, and the member is then reconciled toward that
-// target. Each step adds its records to a GroupChange.
+// target. Each step adds its records to a ConsumerGroupChange.
 #pragma once
 
 #include <optional>
@@ -33,15 +33,16 @@ ConsumerMember replace_static_consumer(GroupChange& change, const ConsumerMember
 struct MemberUpdate {
   const ConsumerMember& before;
   const ConsumerMember& after;
-  const MatchedTopics* matched = nullptr;  // for the regex of `after`, if needs_regex_resolution()
-  std::optional<Partitions> owned;         // as reported by the member
+  const MatchedTopics* matched = nullptr;  // topics matching the regex of `after`; set if needs_regex_resolution()
+  std::optional<Partitions> owned;         // owned partitions reported by the member; null if omitted
 };
-// Runs all steps for a joining or heartbeating member. `change` must not contain `after` yet.
+// Runs all rebalance steps for a joining or heartbeating member. The caller must not have written `update.after` to
+// `change` yet. Fails with FENCED_MEMBER_EPOCH if the member is in an unknown state and may still own partitions.
 [[nodiscard]] result<void, GroupError> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update);
 
 // Appends the records of a change. If there are none, updates only the non-persistent state and returns null.
 InFlightAppend* commit(Turn& turn, GroupChange change);
-// Sends the response once the change is committed.
+// Appends the change and sends the response once the change is committed.
 void reply_when_committed(Turn& turn, const Call& call, GroupChange change, Response response);
 
 // Removes members and bumps the group epoch. If only classic protocol members remain, the group may be downgraded to a

@@ -16,7 +16,7 @@ struct ConsumerSettings {
   int32_t assignment_interval_ms = 0;
 };
 
-// Values are clamped to the broker's limits.
+// Returns the group's effective settings, clamped to the broker's limits.
 [[nodiscard]] ConsumerSettings consumer_settings(const GroupConfig& config, const metadata::MetadataImage& image,
                                                  const std::string& group_id);
 

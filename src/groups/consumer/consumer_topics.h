@@ -15,18 +15,18 @@
 
 namespace moldau::groups {
 
-// Topics and racks as of the latest request, with cached per-topic hashes (KIP-1101). One per coordinator.
+// A coordinator's view of topic and rack metadata as of its latest request, with cached per-topic hashes (KIP-1101).
 class TopicView {
  public:
   // Switches to a new metadata image.
   void update(metadata::MetadataImagePtr image);
   // Incremented on any change to a topic or broker. Never 0.
   [[nodiscard]] uint64_t version() const { return version_; }
-  // Offset of the last metadata image in which topics were found to be created or deleted.
+  // The offset of the latest metadata image in which update() detected a topic creation or deletion.
   [[nodiscard]] int64_t names_changed_at() const { return names_changed_at_; }
   [[nodiscard]] const metadata::MetadataImage& image() const { return *image_; }
 
-  // The hash of all subscribed topics.
+  // The group metadata hash for the given subscribed topics. Unknown topics are skipped.
   [[nodiscard]] int64_t hash_of(const std::set<std::string>& topics);
   // The ids of the given topics, skipping unknown ones.
   [[nodiscard]] std::set<Uuid> ids_of(const std::vector<std::string>& topics) const;

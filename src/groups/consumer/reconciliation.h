@@ -22,8 +22,8 @@ struct ReconciliationContext {
   const std::optional<Partitions>& owned;
 };
 
-// Returns the member's next state, which is unchanged if it must wait. Fails with FENCED_MEMBER_EPOCH if the member is
-// in an unknown state, written by a newer release, and may still own partitions.
+// Returns the member's next state, or its current state if reconciliation cannot proceed yet. Fails with
+// FENCED_MEMBER_EPOCH if the member is in an unknown state (written by a newer release) and may still own partitions.
 [[nodiscard]] result<ConsumerMember, ErrorCode> reconcile(const ConsumerMember& member,
                                                           const ReconciliationContext& context);
 

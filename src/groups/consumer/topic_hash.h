@@ -21,7 +21,8 @@ struct HashedTopic {
 };
 
 [[nodiscard]] int64_t topic_hash(const HashedTopic& topic);
-// `topic_hashes` holds the subscribed topics that exist, by name. Returns 0 if there are none.
+// Combines the hashes of a group's existing subscribed topics, keyed by topic name. Returns 0 if `topic_hashes` is
+// empty.
 [[nodiscard]] int64_t group_hash(const std::map<std::string, int64_t>& topic_hashes);
 
 }  // namespace moldau::groups

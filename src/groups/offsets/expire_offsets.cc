@@ -1,4 +1,5 @@
-// Expires unused offsets (KIP-211), and deletes offsets of deleted topics and groups without any offsets.
+// Expires unused offsets (KIP-211). Also deletes the offsets of deleted topics, and empty groups that have no offsets
+// left.
 
 #include "base/log.h"
 #include "groups/cleanup.h"
@@ -26,14 +27,15 @@ bool is_expired(const Turn& turn, const Group& group, const OffsetKey& key, cons
   const auto since = unused_since_ms(group, key.topic, offset);
   if (!since || turn.shard.offsets.has_pending(key.group, key.topic, key.partition)) return false;
   if (offset.expire_timestamp_ms != -1) return turn.now_ms >= offset.expire_timestamp_ms;
-  // The timestamp comes from a record and may have any value.
+  // The timestamp comes from a record and may have any value, so subtract as unsigned to avoid signed overflow.
   const auto unused_ms = static_cast<int64_t>(static_cast<uint64_t>(turn.now_ms) - static_cast<uint64_t>(*since));
   return unused_ms >= turn.shard.config.offsets_retention_ms;
 }
 
 bool is_group_expirable(const Group& group) { return type_of(group) != GroupType::share && is_empty(group); }
 
-// Returns false if the tombstone limit was reached.
+// Adds tombstones for the group's expired offsets, and for the group itself if it is empty and has no offsets left.
+// Returns false if the limit on in-flight tombstones was reached.
 bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   bool all_expired = true;
   size_t expired = 0;
@@ -57,9 +59,11 @@ bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   return true;
 }
 
-// Returns false if the tombstone limit was reached first.
+// Adds tombstones for the offsets of deleted topics. Returns false if the limit on in-flight tombstones was reached
+// before all groups were scanned.
 bool add_offsets_of_deleted_topics(ShardState& shard, Tombstones& tombstones) {
-  // Pending transactional offsets go first; otherwise a transaction could commit them to an already scanned group.
+  // Delete pending transactional offsets first. Otherwise a transaction could commit such an offset to a group that has
+  // already been scanned, and the offset would never get a tombstone.
   if (shard.cleanup.deleted_topics_cursor.empty())
     for (const auto& [producer_id, offsets] : shard.offsets.pending())
       for (const auto& [key, offset] : offsets)
@@ -109,7 +113,8 @@ void delete_topics(Turn& turn, std::span<const DeletedTopic> topics) {
 
 void continue_deleting_topics(Turn& turn, Tombstones& tombstones) {
   if (turn.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
-  // Keep the deleted topics until no tombstones are in flight, because an append may still fail.
+  // Keep the list of deleted topics until no tombstones are in flight: if an append fails, its tombstones must be
+  // written again.
   if (add_offsets_of_deleted_topics(turn.shard, tombstones) && tombstones.is_idle())
     turn.shard.cleanup.deleted_topics.clear();
   tombstones.flush();

@@ -33,7 +33,7 @@ TEST(OffsetExpiry, empty_group_offsets_expire_by_state_timestamp) {
   a.session_timeout_ms = 1'800'000;
   stabilize(world, {&a});
   a.commit("t", 0, 1);
-  for (int i = 0; i < 3 * 48; ++i) {  // for three days, heartbeats keep the offsets of subscribed topics
+  for (int i = 0; i < 3 * 48; ++i) {  // heartbeat for three days; offsets of subscribed topics must not expire
     world.advance(day_ms / 48 - 1'000);
     EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   }
@@ -61,7 +61,7 @@ TEST(OffsetExpiry, stable_group_expires_offsets_of_unsubscribed_topics) {
   EXPECT_EQ(committed(world, "g", "old", 0), -1);
 }
 
-TEST(OffsetExpiry, groups_of_another_protocol_type_keep_all_offsets) {
+TEST(OffsetExpiry, active_non_consumer_groups_keep_all_offsets) {
   TestWorld world(one_day());
   Member worker{world};
   worker.protocol_type = "connect";
@@ -88,7 +88,7 @@ TEST(OffsetExpiry, an_expiry_time_set_by_the_client_takes_precedence) {
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
 }
 
-TEST(OffsetExpiry, the_next_run_deletes_an_empty_group_without_offsets) {
+TEST(OffsetExpiry, next_expiry_pass_deletes_an_empty_group_without_offsets) {
   TestWorld world(one_day());
   Member a{world};
   stabilize(world, {&a});
@@ -97,7 +97,7 @@ TEST(OffsetExpiry, the_next_run_deletes_an_empty_group_without_offsets) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST(TopicDeletion, removes_its_offsets_from_every_group) {
+TEST(TopicDeletion, removes_the_topic_offsets_from_every_group) {
   TestWorld world;
   Member a{world}, b{world};
   b.group = "h";

@@ -28,7 +28,7 @@ TEST(OffsetCommit, the_last_commit_wins) {
   EXPECT_EQ(committed(world, "g", "t", 0), 7);
 }
 
-TEST(OffsetCommit, is_visible_to_plain_reads_only_once_committed) {
+TEST(OffsetCommit, is_visible_to_offset_fetch_only_after_replication) {
   TestWorld world;
   Member simple{world};
   simple.commit("t", 0, 1);
@@ -104,7 +104,7 @@ TEST(OffsetCommit, validates_member_id_and_generation) {
   EXPECT_EQ(other.commit("t", 0, 2), ErrorCode::unknown_member_id);
   other.id = "";
   other.generation = -1;
-  EXPECT_EQ(other.commit("t", 0, 2), ErrorCode::unknown_member_id);  // the group has members
+  EXPECT_EQ(other.commit("t", 0, 2), ErrorCode::unknown_member_id);  // non-members cannot commit to a non-empty group
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
 }
 

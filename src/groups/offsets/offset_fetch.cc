@@ -34,11 +34,13 @@ OffsetFetchPartitionResponse offset_response(int32_t partition, const CommittedO
   return response;
 }
 
-// A fetch with require_stable reads the latest offset and waits for its record to be committed. Other fetches read the
-// last committed value. However, a new partition leader does not yet know which records are committed, and must not
-// return an offset older than one that the previous leader acknowledged. It therefore also reads the latest offset and
-// waits. If replication times out, it stops waiting. This is safe because the consumer that sent the offset has already
-// processed the records before it.
+// An OffsetFetch with require_stable reads the latest offset and waits for that offset's record to be committed. Other
+// fetches read the last offset whose record is already committed.
+//
+// A new partition leader is the exception: it does not yet know which records are committed, and must not return an
+// offset older than the last offset that the previous leader acknowledged. So it also reads the latest offset and
+// waits. If replication times out, later fetches get the latest offset without waiting. This is safe because the
+// consumer that sent the offset has already processed all earlier records.
 bool reads_latest(const ShardState& shard, const OffsetFetchGroup& request) {
   return request.require_stable || (shard.uncommitted_tail != 0 && !MOLDAU_MUTANT("unconfirmed-offsets-taken-back"));
 }
@@ -115,7 +117,8 @@ ErrorCode validate(const Group& group, const OffsetFetchGroup& request) {
 
 void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request) {
   const Group* group = find_group(turn.shard, request.group.group_id);
-  // Offsets survive a change of group type, so serve them even while the group is being recreated for another protocol.
+  // Offsets survive a change of group type, so return them even while the group is being recreated for another
+  // protocol.
   bool exists = group != nullptr;
   const bool is_known = exists && (reads_latest(turn.shard, request) || is_visible(*group));
   const ErrorCode error = is_known ? validate(*group, request) : ErrorCode::none;

@@ -10,7 +10,8 @@ namespace moldau::groups {
 // The requested groups; send each one to its own coordinator shard.
 [[nodiscard]] std::vector<OffsetFetchGroup> offset_fetch_groups(const protocol::OffsetFetchRequest& request,
                                                                 int16_t version);
-// Builds the response from the per-group results, in request order. Up to version 7 there must be exactly one.
+// Builds the response from the per-group results, in request order. Up to version 7, `groups` must contain exactly one
+// result.
 [[nodiscard]] protocol::OffsetFetchResponse offset_fetch_response(
     std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> groups, int16_t version);
 

@@ -96,7 +96,7 @@ void OffsetStore::revert(const OffsetKey& key, AppendId append) {
   if (find(key.group, key.topic, key.partition) == nullptr) return;
   OffsetEntry& offset_entry = entry(key);
   if (offset_entry.undo_log.empty() || offset_entry.undo_log.back().append != append)
-    return;  // duplicate key, already reverted
+    return;  // the append changed this key twice, and the key has already been reverted
   count_ += (offset_entry.undo_log.back().value ? uint64_t{1} : 0) - (offset_entry.latest ? 1 : 0);
   offset_entry.latest = std::move(offset_entry.undo_log.back().value);
   offset_entry.undo_log.pop_back();

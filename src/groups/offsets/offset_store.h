@@ -66,7 +66,8 @@ class OffsetStore {
   // Undoes a change to a pending offset. Changes must be undone newest first.
   void restore(PendingOffsetUndo undo);
 
-  // Null if the group has no offsets. Entries may lack a latest value.
+  // Returns the group's offsets by topic, or null if it has none. An entry's `latest` is null while its tombstone is in
+  // flight.
   [[nodiscard]] const TopicOffsets* group_offsets(std::string_view group) const;
   [[nodiscard]] const OffsetEntry* find(std::string_view group, std::string_view topic, int32_t partition) const;
   [[nodiscard]] bool has_pending(std::string_view group, std::string_view topic, int32_t partition) const;

@@ -1,4 +1,5 @@
-// TxnOffsetCommit, versions 0 to 6, and the marker that ends the transaction (KIP-98). Offsets stay pending until then.
+// TxnOffsetCommit, versions 0 to 6, and the marker that ends the transaction (KIP-98). Transactional offsets stay
+// pending until the marker is written.
 
 #include "groups/consumer/consumer_commits.h"
 #include "groups/error_responses.h"
@@ -15,7 +16,7 @@ using protocol::TxnOffsetCommitResponse;
 // Like Kafka, this accepts commits during a rebalance: the offsets must commit atomically with the transaction's
 // records.
 ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest& request, int16_t version) {
-  // Older versions report both STALE_MEMBER_EPOCH and an unknown group as ILLEGAL_GENERATION.
+  // Versions before 6 report both STALE_MEMBER_EPOCH and an unknown group as ILLEGAL_GENERATION.
   const bool has_precise_errors = version >= 6;  // KIP-1319
   const auto for_version = [&](ErrorCode error) {
     return error == ErrorCode::stale_member_epoch && !has_precise_errors ? ErrorCode::illegal_generation : error;

@@ -63,9 +63,9 @@ class Pool {
 
   std::vector<AssignablePartition> partitions_;
   std::vector<size_t> members_;
-  size_t members_per_partition_ = 0;  // members per partition
-  size_t min_quota_ = 0;              // minimum partitions per member
-  size_t extra_ = 0;                  // number of members that get one extra partition
+  size_t members_per_partition_ = 0;
+  size_t min_quota_ = 0;  // minimum partitions per member
+  size_t extra_ = 0;      // number of members that get one extra partition
 };
 
 }  // namespace

@@ -1,6 +1,6 @@
 // The state of a share group (KIP-932): its members, their assignments, and the partitions initialized in the share
-// coordinator. A group changes only by applying its __consumer_offsets records. It is built from persistent maps, so
-// the copy that is kept to undo an append is cheap.
+// coordinator. A group changes only by applying its __consumer_offsets records. Its maps are persistent (structurally
+// shared), so the copy of the group that is kept for rolling back an append is cheap.
 #pragma once
 
 #include <array>
@@ -42,15 +42,15 @@ struct ShareMember {
 using ShareMemberPtr = std::shared_ptr<const ShareMember>;
 
 struct ShareGroup {
-  int32_t epoch = 1;          // the first member gets 2, as in Kafka
+  int32_t epoch = 1;          // the first member's join bumps the epoch to 2, as in Kafka
   int64_t metadata_hash = 0;  // hash of the subscribed topics (KIP-1101)
   int32_t target_epoch = 0;
   int64_t target_computed_ms = 0;
   PersistentMap<std::string, ShareMemberPtr> members;
-  PersistentMap<std::string, PartitionsPtr> target;  // by member
-  ShareGroupTopicMap initialized;                    // only these can be assigned
+  PersistentMap<std::string, PartitionsPtr> target;  // target assignment by member id
+  ShareGroupTopicMap initialized;                    // partitions with share state; only these are assignable
 
-  // Not persisted.
+  // The following fields are not persisted.
   uint64_t checked_topics_version = 0;  // TopicView version when `metadata_hash` was last checked
   int64_t initializing_until_ms = 0;    // when to retry an in-flight share state initialization
 

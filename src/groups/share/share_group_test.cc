@@ -13,7 +13,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-// A world whose share coordinator responds immediately, unless `is_unresponsive` is set.
+// A TestWorld whose simulated share coordinator responds immediately, unless `is_unresponsive` is set.
 struct ShareWorld : TestWorld {
   ShareGroupHeartbeatResponse heartbeat(const std::string& member, int32_t epoch,
                                         std::vector<std::string> topics = {}) {
@@ -57,7 +57,7 @@ TEST(ShareGroup, assigns_partitions_once_share_state_is_initialized) {
   const auto next = world.heartbeat("a", joined.member_epoch);
   EXPECT_EQ(partitions_of(next), 4U);
   EXPECT_EQ(next.heartbeat_interval_ms, 5'000);
-  EXPECT_EQ(partitions_of(world.heartbeat("a", next.member_epoch)), 0U);  // nothing has changed
+  EXPECT_EQ(partitions_of(world.heartbeat("a", next.member_epoch)), 0U);  // unchanged assignment is omitted
 }
 
 TEST(ShareGroup, retries_initialization_after_a_lost_response) {

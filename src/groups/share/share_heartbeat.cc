@@ -1,8 +1,8 @@
 // ShareGroupHeartbeat, version 1: a share group member joins, heartbeats, receives its assignment, or leaves (KIP-932).
 //
 // Partitions are shared, so there is no revocation step: each member receives its target assignment with its next
-// heartbeat. Before a partition is first assigned, its share state must be initialized in the share coordinator
-// (Output::initialize).
+// heartbeat. Before a partition is first assigned, its share state must be initialized in the share coordinator (see
+// InitializeShareState).
 
 #include <algorithm>
 #include <set>
@@ -279,7 +279,7 @@ void on_share_state_initialized(Turn& turn, const std::string& group_id, const P
     if (topic == nullptr) continue;
     const ShareGroupTopic* existing = topics.find(topic_id);
     // Record a new topic only when all its partitions are initialized. Otherwise the remaining partitions would be
-    // mistaken for partitions added later.
+    // mistaken for partitions added later, and would start at offset 0 instead of following share.auto.offset.reset.
     if (existing == nullptr && added.size() < topic->partitions.size() && !MOLDAU_MUTANT("half-a-share-topic-is-known"))
       continue;
     ShareGroupTopic next = existing == nullptr ? ShareGroupTopic{topic->name, {}} : *existing;

@@ -1,5 +1,5 @@
 // StreamsGroupDescribe, versions 0 and 1 (KIP-1071). The broker adds the authorized operations. There is no topology
-// description plugin (KIP-1331), so descriptions are never stored.
+// description plugin (KIP-1331), so topology descriptions are never stored.
 
 #include <fmt/format.h>
 

@@ -15,7 +15,7 @@ struct Process {
   std::set<std::pair<size_t, size_t>> members_by_load;  // (task count, index) of each member
 
   [[nodiscard]] double load() const { return static_cast<double>(tasks) / static_cast<double>(members); }
-  // The process load, then the entry of its least loaded member.
+  // Sort key for processes: the process load, then the (task count, index) of the process's least loaded member.
   using Rank = std::pair<double, std::pair<size_t, size_t>>;
   [[nodiscard]] Rank rank() const { return {load(), *members_by_load.begin()}; }
 };
@@ -28,8 +28,8 @@ struct Assignee {
   Tasks result;
 };
 
-// The maximum number of tasks per member in a balanced assignment. When a member reaches the quota, it is recomputed
-// for the remaining members and tasks.
+// The maximum number of tasks per member in a balanced assignment. Whenever a member reaches the quota, the quota is
+// recomputed for the remaining members and tasks.
 class Quota {
  public:
   Quota(size_t tasks, size_t members) : tasks_(tasks), members_(members) { recompute(); }
@@ -130,7 +130,8 @@ class StickyAssignment {
     return best;
   }
 
-  // Returns the least loaded member of the least loaded process that does not have the task. Null if all have it.
+  // Returns the least loaded member of the least loaded process that does not have the task, or null if every process
+  // already has the task.
   Assignee* find_least_loaded(const TaskId& task) {
     for (const auto& [load, least_loaded] : ranks_)
       if (Assignee& assignee = assignees_[least_loaded.second]; !assignee.process->assigned.contains(task))

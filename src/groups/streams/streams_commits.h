@@ -32,10 +32,12 @@ std::vector<StreamsCommitContext::TopicPartition> topic_partitions_of(const Requ
   return partitions;
 }
 
-// A commit can race with an epoch bump, so an older member epoch is accepted if the member has owned the task since
-// that epoch. Otherwise it is rejected, because it could overwrite the offsets of a later owner. Returns NONE,
-// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH or UNSUPPORTED_VERSION.
+// An offset commit can race with an epoch bump, so an older member epoch is accepted if the member has owned the task
+// since that epoch. Otherwise the commit is rejected, because it could overwrite the offsets of a later owner. Returns
+// NONE, UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH or UNSUPPORTED_VERSION.
 [[nodiscard]] ErrorCode validate_commit(const StreamsGroup& group, const StreamsCommitContext& commit);
+// Validates the member id and epoch of an OffsetFetch request; a request with neither is always accepted. Returns NONE,
+// UNKNOWN_MEMBER_ID or STALE_MEMBER_EPOCH.
 [[nodiscard]] ErrorCode validate_fetch(const StreamsGroup& group, const std::optional<std::string>& member_id,
                                        int32_t member_epoch);
 

@@ -10,7 +10,7 @@ namespace moldau::groups {
 
 using EndpointPartitions = protocol::StreamsGroupHeartbeatResponse::EndpointToPartitions;
 
-// One entry for each member with an endpoint.
+// Returns the active and standby partitions of each member that has a user endpoint.
 [[nodiscard]] std::vector<EndpointPartitions> partitions_by_endpoint(const StreamsGroup& group,
                                                                      const metadata::MetadataImage& image);
 

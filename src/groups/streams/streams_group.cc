@@ -13,7 +13,8 @@ using namespace protocol;
 using TaskEpochs = std::map<TaskId, int32_t>;
 using TaskIdsList = std::vector<StreamsGroupCurrentMemberAssignmentValue::TaskIds>;
 
-// Kafka releases before 4.2 do not store per-task assignment epochs. The member epoch is a safe default.
+// Kafka releases before 4.2 do not store per-task assignment epochs. The member epoch is a safe default, because it
+// rejects all offset commits with an older epoch.
 TaskEpochs epochs_in(const TaskIdsList& entries, int32_t member_epoch) {
   TaskEpochs tasks;
   for (const auto& entry : entries) {
@@ -28,7 +29,7 @@ TaskEpochs epochs_in(const TaskIdsList& entries, int32_t member_epoch) {
 
 void put_epochs(TaskIdsList& entries, const TaskEpochs& tasks) {
   put_tasks(entries, tasks);
-  auto next = tasks.begin();  // same order as the list
+  auto next = tasks.begin();  // `entries` lists the tasks in map order
   for (auto& entry : entries) {
     auto& epochs = entry.assignment_epochs.emplace();
     while (epochs.size() < entry.partitions.size()) epochs.push_back(next++->second);

@@ -2,7 +2,8 @@
 //
 // Epochs have the same meaning as in a consumer group (consumer_group.h). Members send the topology, which lists the
 // source topics and internal topics of each subtopology. A group changes only by applying its __consumer_offsets
-// records. It is built from persistent maps, so the copy that is kept to undo an append is cheap.
+// records. Its maps are persistent (structurally shared), so the copy of the group that is kept for rolling back an
+// append is cheap.
 #pragma once
 
 #include <array>
@@ -36,7 +37,7 @@ namespace moldau::groups {
 // These values are persisted in the log, and differ from those of consumer groups.
 enum class StreamsMemberState : int8_t {
   stable = 1,
-  unrevoked_tasks = 2,   // must revoke tasks before advancing
+  unrevoked_tasks = 2,   // must revoke tasks before advancing its epoch
   unreleased_tasks = 3,  // waiting for other members to release tasks
   unknown = 127,         // written by a newer release
 };
@@ -90,15 +91,15 @@ struct StreamsGroup {
   TopologyPtr topology;  // null until a member has sent it
   PersistentMap<std::string, StreamsMemberPtr> members;
   PersistentMap<std::string, std::string> static_members;  // instance id to member id
-  PersistentMap<std::string, TasksPtr> target;             // by member
+  PersistentMap<std::string, TasksPtr> target;             // target assignment by member id
 
-  // Not persisted.
-  uint64_t checked_topics_version = 0;  // TopicView version when `plan` was computed; 0: not computed
+  // The following fields are not persisted.
+  uint64_t checked_topics_version = 0;  // TopicView version when the topology was last resolved; 0: never
   TopologyPlanPtr plan;                 // the topology resolved against topic metadata
   int64_t first_join_ms = 0;            // when the first member joined; starts the initial rebalance delay
   std::string shutdown_requested_by;    // the member that requested an application shutdown; empty if none
   int32_t endpoint_epoch = 0;           // bumped when an endpoint or its tasks change
-  PersistentMap<std::string, TaskOffsetsPtr> offsets;  // by member
+  PersistentMap<std::string, TaskOffsetsPtr> offsets;  // reported task offsets by member id
 
   // Null if there is no such member.
   [[nodiscard]] StreamsMemberPtr find(std::string_view member_id) const;
@@ -143,14 +144,14 @@ class StreamsGroupChange {
   void write_member(const StreamsMember& member);      // member metadata
   void write_assignment(const StreamsMember& member);  // member epoch and current assignment
   void write_topology(const Topology& topology);
-  // Leaves the other group metadata fields unchanged.
+  // Sets the group epoch and leaves the other group metadata fields unchanged.
   void write_epoch(int32_t epoch);
   void write_epoch(int32_t epoch, int64_t metadata_hash, int32_t validated_topology_epoch, AssignmentConfigs configs);
   void write_target(const std::string& member_id, const Tasks& tasks);
   void write_target_epoch(int32_t epoch, int64_t computed_ms);
   void delete_member(const std::string& member_id);
   void delete_group();
-  // Prepends records of another group type that belong to the same change.
+  // Prepends other records, such as a classic group's tombstone, that must be written atomically with this change.
   void prepend_records(std::vector<CoordinatorRecord> records);
 
   [[nodiscard]] bool is_empty() const { return records_.empty(); }

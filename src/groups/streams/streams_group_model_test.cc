@@ -106,7 +106,8 @@ class StreamsScenario {
     request.group_ids = {"g"};
     return world_.round_trip<protocol::StreamsGroupDescribeResponse>(request, 1).groups.at(0);
   }
-  // Ignores members that the coordinator has removed, since they may not have dropped their tasks yet.
+  // Checks that no task is active on two members or assigned twice within a process. Ignores members that the
+  // coordinator has removed, since they may not have dropped their tasks yet.
   void check_tasks() {
     std::set<std::string> members;
     for (const auto& member : describe().members) members.insert(member.member_id);

@@ -52,7 +52,7 @@ TEST(StreamsGroup, reports_missing_internal_topics_and_assigns_tasks_once_they_e
   EXPECT_THAT(a.statuses(), IsEmpty());
   EXPECT_EQ(describe_test_streams_group(world).group_state, "Stable");
   a.heartbeat();
-  EXPECT_FALSE(a.last_response.active_tasks) << "nothing has changed";
+  EXPECT_FALSE(a.last_response.active_tasks) << "an unchanged assignment must not be resent";
 }
 
 TEST(StreamsGroup, task_moves_only_after_its_owner_revokes_it) {
@@ -69,7 +69,7 @@ TEST(StreamsGroup, task_moves_only_after_its_owner_revokes_it) {
   non_revoking_request.member_epoch = a.epoch;
   a.handle_response(world.round_trip<StreamsHeartbeatResult>(non_revoking_request, 1).response);
   b.heartbeat();
-  EXPECT_THAT(b.owned.active, IsEmpty()) << "a has not acknowledged the revocation";
+  EXPECT_THAT(b.owned.active, IsEmpty()) << "member a has not acknowledged the revocation";
   converge_tasks(a, b);
   EXPECT_THAT(b.owned.active, SizeIs(4));
   EXPECT_EQ(describe_test_streams_group(world).group_state, "Stable");
@@ -128,7 +128,7 @@ TEST(StreamsGroup, a_static_member_gets_its_tasks_back) {
   const int32_t epoch = b.epoch;
   converge_tasks(restarted, b);
   EXPECT_EQ(restarted.owned, before);
-  EXPECT_EQ(b.epoch, epoch) << "no rebalance";
+  EXPECT_EQ(b.epoch, epoch) << "a static member's restart must not trigger a rebalance";
   a.epoch = epoch;
   EXPECT_EQ(a.heartbeat(), ErrorCode::fenced_instance_id);
 }
@@ -141,7 +141,8 @@ TEST(StreamsGroup, standby_and_active_tasks_are_in_different_processes) {
   converge_tasks(a, b, c);
   TaskSet first = a.owned.active;
   first.insert(b.owned.active.begin(), b.owned.active.end());
-  EXPECT_EQ(a.owned.standby.size() + b.owned.standby.size() + c.owned.standby.size(), 4U) << "one per stateful task";
+  EXPECT_EQ(a.owned.standby.size() + b.owned.standby.size() + c.owned.standby.size(), 4U)
+      << "one standby per stateful task";
   for (const StreamsClient* client : {&a, &b})
     for (const TaskId& task : client->owned.standby) EXPECT_FALSE(first.contains(task)) << task.partition;
   for (const TaskId& task : c.owned.standby) EXPECT_FALSE(c.owned.active.contains(task)) << task.partition;

@@ -50,7 +50,8 @@ result<void, GroupError> validate(const StreamsGroupHeartbeatRequest& request) {
       if (!subtopology.source_topic_regex.empty())
         return invalid("Regular expressions for source topics are not supported yet.");
   if (is_blank(request.member_id)) return invalid("MemberId can't be empty.");
-  // Every endpoint is sent to every member, so enforce the DNS name length limit (RFC 1035).
+  // Every endpoint is sent to every member, so long host names would inflate all responses. Enforce the DNS name length
+  // limit (RFC 1035).
   if (request.user_endpoint && request.user_endpoint->host.size() > 255)
     return invalid("The host name in application.server exceeds 255 bytes.");
   if (is_blank(request.group_id)) return invalid("GroupId can't be empty.");
@@ -127,7 +128,8 @@ result<StreamsMemberPtr, GroupError> find_static(const StreamsGroup& group,
   return member;
 }
 
-// Replaces a static member with a joining member that has the same instance id. The new member inherits its tasks.
+// Replaces a static member with a joining member that has the same instance id (KIP-345). The new member inherits the
+// old member's tasks, which avoids a rebalance.
 StreamsMember replace_static_streams_member(StreamsGroupChange& change, const StreamsMember& replaced,
                                             const std::string& member_id) {
   const TasksPtr target = change.group().target_of(replaced.id);
@@ -141,7 +143,7 @@ StreamsMember replace_static_streams_member(StreamsGroupChange& change, const St
   return joining;
 }
 
-// Returns the existing member, or a new one if it is joining.
+// Returns the existing member, or a new member if the request is a join (member epoch 0).
 result<StreamsMember, GroupError> find_or_create_member(StreamsGroupChange& change,
                                                         const StreamsGroupHeartbeatRequest& request) {
   const StreamsGroup& group = change.group();
@@ -331,7 +333,9 @@ result<void, GroupError> leave(Turn& turn, const Call& call, const StreamsGroupH
     StreamsMember leaving_member = *member;
     leaving_member.epoch = static_leave_epoch;
     leaving_member.revoking = {};
-    for (auto& [task, epoch] : leaving_member.assigned.active) epoch = 0;  // lets its replacement commit offsets
+    // Reset the assignment epochs so that the replacement member, which starts at epoch 0, can commit offsets for these
+    // tasks.
+    for (auto& [task, epoch] : leaving_member.assigned.active) epoch = 0;
     StreamsGroupChange change(request.group_id, *group);
     change.write_assignment(leaving_member);
     in_flight = commit_streams(turn, std::move(change));

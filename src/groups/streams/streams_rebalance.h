@@ -15,7 +15,7 @@ namespace moldau::groups {
 // Returns the group config `streams.<name>`, falling back to the broker default.
 [[nodiscard]] int32_t streams_setting(const Turn& turn, const std::string& group_id, const std::string& name,
                                       const metadata::LimitedSetting& broker_default);
-// The configs that affect task assignment. Changing one triggers a new assignment.
+// The configs that affect task assignment. Changing any of them triggers a new assignment.
 [[nodiscard]] AssignmentConfigs assignment_configs(const Turn& turn, const std::string& group_id);
 
 // Resolves the topology against the topic metadata if either has changed. Returns the metadata hash. Fails with
@@ -27,7 +27,8 @@ void update_streams_epoch(Turn& turn, StreamsGroupChange& change, bool force_bum
 // Computes a new target assignment if the group epoch has advanced. Returns the reason if the assignment is delayed,
 // otherwise null.
 std::optional<std::string> update_streams_target(Turn& turn, StreamsGroupChange& change);
-// `owned` holds the tasks that the member reported in its heartbeat.
+// Reconciles the member toward its target assignment. `owned` holds the tasks that the member reported in its
+// heartbeat. Fails with FENCED_MEMBER_EPOCH if the member is in an unknown state and may still own tasks.
 [[nodiscard]] result<void, GroupError> reconcile_streams_member(Turn& turn, StreamsGroupChange& change,
                                                                 const std::string& member_id,
                                                                 const std::optional<Tasks>& owned);

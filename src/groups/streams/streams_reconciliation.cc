@@ -43,7 +43,7 @@ struct UnreleasedTasks {
   }
 };
 
-// The difference between the member's current and target tasks for one role.
+// The difference between the member's current and target tasks for one role (active, standby or warm-up).
 struct TaskDelta {
   TaskSet kept;
   TaskSet revoked;

@@ -19,8 +19,8 @@ struct StreamsReconciliationContext {
   const std::optional<Tasks>& owned;
 };
 
-// Returns the member's next state, which is unchanged if it must wait. Fails with FENCED_MEMBER_EPOCH if the member is
-// in an unknown state, written by a newer release, and may still own tasks.
+// Returns the member's next state, or its current state if reconciliation cannot proceed yet. Fails with
+// FENCED_MEMBER_EPOCH if the member is in an unknown state (written by a newer release) and may still own tasks.
 [[nodiscard]] result<StreamsMember, ErrorCode> reconcile(const StreamsMember& member,
                                                          const StreamsReconciliationContext& context);
 

@@ -51,7 +51,7 @@ TaskSet tasks_in(const TaskIds& entries) {
   return tasks;
 }
 
-// Adds `tasks`, a TaskSet or a map of tasks, to an empty list.
+// Converts `tasks`, a TaskSet or a map keyed by task, to the wire format. `entries` must be empty.
 template <class TaskIds, class Set>
 void put_tasks(TaskIds& entries, const Set& tasks) {
   for (const auto& entry : tasks) {

@@ -41,19 +41,20 @@ std::vector<std::string> sources_of(const Subtopology& subtopology) {
   return sources;
 }
 
-// Planning iterates over all topics several times within one coordinator turn.
+// Limits the topology size, because resolving a topology iterates over all topics several times without yielding.
 constexpr size_t max_topics = 10'000;
 constexpr size_t max_subtopologies = 2'000;
-// The assignor visits every task, and a subtopology of only a few bytes yields one task per source partition.
+// Limits the assignor's work: it visits every task, and a subtopology that takes only a few bytes in a request yields
+// one task per source partition.
 constexpr int64_t max_tasks = 50'000;
-// Every task stores a copy of the id. Kafka Streams uses short numeric ids.
+// Limits memory usage, because every task stores a copy of its subtopology id. Kafka Streams uses short numeric ids.
 constexpr size_t max_subtopology_id_bytes = 64;
 
 class Planner {
  public:
   Planner(const Topology& topology, const metadata::MetadataImage& image) : topology_(topology), image_(image) {}
 
-  result<TopologyPlan, std::string> plan() {
+  result<TopologyPlan, std::string> configure() {
     TopologyPlan plan;
     if (topics_of(topology_).size() > max_topics)
       return fail(fmt::format("The topology references more than {} topics.", max_topics));
@@ -175,10 +176,10 @@ class Planner {
     return common;
   }
 
-  // Copartitioned topics must have the same partition count, so that a join sees equal keys in the same task. The count
-  // comes from the external source topics, else from an explicit count, else from the largest repartition topic. An
-  // explicit count outside this copartition group (`common`) also applies, because Kafka uses it and would later reject
-  // any other count.
+  // Copartitioned topics must have the same partition count, so that a join sees equal keys in the same task. In order
+  // of precedence, the partition count comes from the external source topics, from a repartition topic with an explicit
+  // count, or from the largest repartition topic. An explicit count outside this copartition group (`common_count`)
+  // also applies, because Kafka uses that count and would later reject topics created with any other.
   result<std::optional<Problem>, std::string> enforce_copartitioning(const Subtopology& subtopology,
                                                                      const Topology::CopartitionGroup& group,
                                                                      int32_t common) {
@@ -286,7 +287,7 @@ Topology::TopicInfo stored_topic(const protocol::StreamsGroupHeartbeatRequest::T
 }  // namespace
 
 result<TopologyPlan, std::string> plan_topology(const Topology& topology, const metadata::MetadataImage& image) {
-  return Planner(topology, image).plan();
+  return Planner(topology, image).configure();
 }
 
 Topology stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& source) {

@@ -1,9 +1,9 @@
 // Resolves a Kafka Streams topology against the cluster's topic metadata (KIP-1071): computes the task count of each
 // subtopology and the internal topics that must still be created. A pure function.
 //
-// A repartition topic carries records between subtopologies. Unless the application specifies its partition count, it
-// inherits the largest count among the upstream subtopology's source topics. A changelog topic has one partition per
-// task. Copartitioned topics must have the same partition count.
+// A repartition topic carries records between subtopologies. Unless the application specifies a partition count, the
+// topic inherits the largest partition count among the upstream subtopology's source topics. A changelog topic has one
+// partition per task. Copartitioned topics must have the same partition count.
 #pragma once
 
 #include <cstdint>
@@ -55,7 +55,8 @@ struct TopologyPlan {
 };
 using TopologyPlanPtr = std::shared_ptr<const TopologyPlan>;
 
-// Fails with an error message if the topology is invalid or exceeds a limit.
+// Resolves the topology against the topic metadata in `image`. Fails with an error message if the topology is invalid
+// or exceeds a size limit.
 [[nodiscard]] result<TopologyPlan, std::string> plan_topology(const Topology& topology,
                                                               const metadata::MetadataImage& image);
 

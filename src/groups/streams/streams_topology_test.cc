@@ -13,7 +13,7 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::Pair;
 
-struct Planning : testing::Test {
+struct ConfigureTopology : testing::Test {
   TopologyPlan plan(const StreamsRequest::Topology& topology) {
     auto topology_plan = plan_topology(stored_topology(topology), world.image());
     if (topology_plan) return std::move(*topology_plan);
@@ -24,7 +24,7 @@ struct Planning : testing::Test {
   TestWorld world;
 };
 
-TEST_F(Planning, derives_partition_counts_of_repartition_and_changelog_topics) {
+TEST_F(ConfigureTopology, derives_partition_counts_of_repartition_and_changelog_topics) {
   world.put_topic("lines", 5);
   const TopologyPlan topology_plan = plan(word_count());
   EXPECT_THAT(topology_plan.internal_topics, ElementsAre(Pair("counts", 5), Pair("words", 5)));
@@ -34,14 +34,14 @@ TEST_F(Planning, derives_partition_counts_of_repartition_and_changelog_topics) {
   EXPECT_FALSE(topology_plan.subtopologies.at("0").is_stateful);
 }
 
-TEST_F(Planning, reports_missing_source_topics) {
+TEST_F(ConfigureTopology, reports_missing_source_topics) {
   const TopologyPlan topology_plan = plan(word_count());
   EXPECT_EQ(topology_plan.problem->status, StreamsStatus::missing_source_topics);
   EXPECT_EQ(topology_plan.problem->detail, "Source topics lines are missing.");
   EXPECT_THAT(topology_plan.missing_topics, IsEmpty());
 }
 
-TEST_F(Planning, rejects_an_internal_topic_with_the_wrong_partition_count) {
+TEST_F(ConfigureTopology, rejects_an_internal_topic_with_the_wrong_partition_count) {
   world.put_topic("lines", 5);
   world.put_topic("counts", 4);
   const TopologyPlan topology_plan = plan(word_count());
@@ -51,7 +51,7 @@ TEST_F(Planning, rejects_an_internal_topic_with_the_wrong_partition_count) {
   EXPECT_THAT(topology_plan.missing_topics, IsEmpty());
 }
 
-TEST_F(Planning, enforces_copartitioning) {
+TEST_F(ConfigureTopology, enforces_copartitioning) {
   world.put_topic("orders", 6);
   world.put_topic("lines", 2);
   StreamsRequest::Topology topology = word_count();
@@ -71,7 +71,7 @@ TEST_F(Planning, enforces_copartitioning) {
 }
 
 // Kafka computes the same partition counts, but rejects the second topology.
-TEST_F(Planning, single_explicit_partition_count_applies_to_other_copartition_groups) {
+TEST_F(ConfigureTopology, single_explicit_partition_count_applies_to_other_copartition_groups) {
   world.put_topic("lines", 2);
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[1].copartition_groups.emplace_back().repartition_source_topics = {0};
@@ -88,20 +88,20 @@ TEST_F(Planning, single_explicit_partition_count_applies_to_other_copartition_gr
   EXPECT_EQ(plan(topology).internal_topics.at("words"), 2);
 }
 
-TEST_F(Planning, rejects_a_repartition_topic_cycle) {
+TEST_F(ConfigureTopology, rejects_a_repartition_topic_cycle) {
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[0].source_topics.clear();
   EXPECT_THAT(plan(topology).problem->detail, HasSubstr("There may be loops in the topology"));
 }
 
-TEST_F(Planning, rejects_too_many_tasks) {
+TEST_F(ConfigureTopology, rejects_too_many_tasks) {
   world.put_topic("lines", 5);
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[1].repartition_source_topics[0].partitions = 1'000'000;
   EXPECT_EQ(plan(topology).problem->detail, "The topology has more than 50000 tasks.");
 }
 
-TEST_F(Planning, rejects_a_long_subtopology_id) {
+TEST_F(ConfigureTopology, rejects_a_long_subtopology_id) {
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[0].subtopology_id.assign(65, 's');
   EXPECT_EQ(plan(topology).problem->detail, "A subtopology id exceeds 64 bytes.");
