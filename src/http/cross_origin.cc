@@ -12,14 +12,16 @@ HttpResponse error_response(const HttpRequest& request, int status, std::string_
 }
 
 std::optional<HttpResponse> reject_cross_origin(const HttpRequest& request, const HostNames& names) {
-  // With DNS rebinding, a page resolves its own host name to this node and becomes same-origin. API requests are always
-  // checked, so the API does not depend on browser detection.
+  // In a DNS rebinding attack, the attacker's host name resolves to this node, so the browser treats the attacker's
+  // page as same-origin. Only the Host header reveals the attack. The header is checked for every API request, so that
+  // the API's safety does not depend on browser detection.
   const bool is_known_host = names.contains(request.host) || parse_ip_address(request.host);
   if (!is_known_host && (request.is_from_browser || request.is_for_api()))
     return error_response(request, 421, "unknown host name in the Host header",
                           "Use the node's IP address, or add the name to moldau.http.allowed.hosts");
 
-  // Another port on the same host counts as `same-site`. Following a link to a page is still allowed.
+  // Browsers label a request from another port of the same host `same-site`, so that value is cross-origin too.
+  // Following a link to a non-API page is still allowed.
   const bool is_cross_origin = request.fetch_site == "cross-site" || request.fetch_site == "same-site";
   if (is_cross_origin && (request.fetch_destination != "document" || request.is_for_api()))
     return error_response(request, 403, "cross-origin requests are not allowed", "Open the URL directly in a new tab");

@@ -1,7 +1,7 @@
 // Cross-origin protection. Prevents third-party web pages, running in a browser that can reach the HTTP port, from
 // reading responses (DNS rebinding) or triggering requests (cross-site request forgery). Performs no I/O.
 //
-// Probes and scrapers are not browsers, and may use any Host header.
+// Health probes and metrics scrapers are not browsers, so they may send any Host header.
 #pragma once
 
 #include <optional>

@@ -16,9 +16,10 @@ struct HttpRequest {
   std::string cookie;  // the Cookie header
   std::string body;
 
-  bool has_csrf_header = false;  // X-Moldau, which a page cannot set on a cross-origin request
-  bool is_from_browser = false;  // inferred from browser-only headers, not all of which a script can remove
-  // Sec-Fetch-Site and Sec-Fetch-Dest (W3C Fetch Metadata). Without TLS, browsers send them only to loopback.
+  bool has_csrf_header = false;  // the X-Moldau header, which a web page cannot set on a cross-origin request
+  bool is_from_browser = false;  // inferred from headers that only browsers send; a script cannot remove them all
+  // The Sec-Fetch-Site and Sec-Fetch-Dest headers (W3C Fetch Metadata). Without TLS, browsers send these headers only
+  // to loopback addresses.
   std::string fetch_site;
   std::string fetch_destination;
 

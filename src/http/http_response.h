@@ -20,7 +20,7 @@ struct HttpResponse {
 
 // Whether the target is /health, /ready or /metrics.
 [[nodiscard]] bool is_monitoring_path(std::string_view target);
-// The level of detail requested by a /metrics request; null for any other request.
+// Returns the granularity that a /metrics request selects; null for any other request.
 [[nodiscard]] std::optional<Detail> scrape_detail(std::string_view method, std::string_view target);
 
 // /health returns 200, or 503 with a line for each failure; then a line for each problem that an operator should fix.

@@ -29,7 +29,7 @@ namespace beast = boost::beast;
 using tcp = asio::ip::tcp;
 
 constexpr uint32_t request_max_bytes = 8 * 1024;
-constexpr uint64_t body_max_bytes = 1024 * 1024;  // for page requests
+constexpr uint64_t body_max_bytes = 1024 * 1024;  // applies only if a PageHandler is set
 constexpr std::chrono::seconds step_timeout{10};
 
 IpAddress address_of(const tcp::endpoint& endpoint) {
@@ -63,8 +63,8 @@ HttpRequest to_http_request(beast::http::request<beast::http::string_body>& mess
           .fetch_site = header("Sec-Fetch-Site"),
           .fetch_destination = header("Sec-Fetch-Dest"),
           .local_address = local,
-          // A service mesh sidecar forwards remote requests from a loopback address to the pod's address, so check both
-          // ends.
+          // A service mesh sidecar forwards remote requests from a loopback address to the pod's address. Check both
+          // ends of the connection, or those requests would count as local.
           .is_loopback = is_loopback(peer) && is_loopback(local),
           .is_forwarded = has_any({"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP", "Via"})};
 }
@@ -95,12 +95,12 @@ class Session : public std::enable_shared_from_this<Session> {
   }
   ~Session() { std::erase(shared_.sessions, this); }
 
-  ConnectionLoad load;  // protected while the page handler has the request
+  ConnectionLoad load;  // exempt from eviction while the PageHandler is processing the request
   struct Scrape {
     Detail detail;
     std::string target;
     std::shared_ptr<Session> self;
-    bool is_collecting = false;  // the running collection started after this request arrived
+    bool is_collecting = false;  // the metrics collection in progress will serve this request
   };
   std::optional<Scrape> scrape;  // set while waiting for metrics
 
@@ -121,7 +121,7 @@ class Session : public std::enable_shared_from_this<Session> {
     stream_.close();
   }
 
-  // All scrapes served by one collection share `response`.
+  // `response` is shared, because one metrics collection can serve several scrapes.
   void write(std::shared_ptr<const HttpResponse> response) {
     if (!is_open()) return;
     payload_ = std::move(response);
@@ -149,7 +149,7 @@ class Session : public std::enable_shared_from_this<Session> {
   }
 
  private:
-  // A handler may have been queued before the session was evicted.
+  // Completion handlers must check this, because they may have been queued before the session was evicted.
   [[nodiscard]] bool is_open() { return stream_.socket().is_open(); }
   void write(HttpResponse response) { write(std::make_shared<const HttpResponse>(std::move(response))); }
 
@@ -211,7 +211,7 @@ class Session : public std::enable_shared_from_this<Session> {
   beast::flat_buffer buffer_{2 * request_max_bytes};
   beast::http::request_parser<beast::http::string_body> parser_;
   std::stop_source cancellation_;
-  char unexpected_ = 0;  // clients send nothing after the request, so reading into this detects a disconnect
+  char unexpected_ = 0;  // read buffer for detecting a disconnect; clients send nothing after the request
   std::shared_ptr<const HttpResponse> payload_;
   beast::http::response<beast::http::span_body<const char>> response_;
 };
@@ -297,7 +297,7 @@ class BeastServer final : public HttpServer {
     });
   }
 
-  // Collects metrics for the oldest pending scrape and all others with the same level of detail.
+  // Collects metrics once for the oldest pending scrape and all other scrapes that request the same granularity.
   void collect() {
     const auto oldest =
         std::ranges::find_if(shared_.sessions, [](const Session* session) { return session->scrape.has_value(); });
@@ -323,7 +323,7 @@ class BeastServer final : public HttpServer {
     collect();
   }
 
-  ServerState shared_;  // declared before context_, which owns the sessions that use it
+  ServerState shared_;  // must outlive context_, whose pending handlers own sessions that refer to this state
   asio::io_context context_{1};
   tcp::acceptor acceptor_;
   asio::steady_timer retry_{context_};

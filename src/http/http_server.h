@@ -19,9 +19,10 @@ namespace moldau::http {
 
 class HttpServer {
  public:
-  // Listens on host:port (port 0 selects a free port) and starts the thread. The error is a message for the operator.
-  // `source` must outlive the server. `pages`, if set, handles all other paths; it must remain valid until stop()
-  // returns, and must drop its pending requests before the server is destroyed.
+  // Listens on host:port (port 0 selects a free port) and starts the I/O thread. On failure, returns a message for the
+  // operator. `source` must outlive the server. `pages`, if set, handles every path except /health, /ready and
+  // /metrics; it must remain valid until stop() returns, and must drop its pending requests before the server is
+  // destroyed.
   [[nodiscard]] static result<std::unique_ptr<HttpServer>, std::string> start(const std::string& host, uint16_t port,
                                                                               MetricsSource& source,
                                                                               std::string version,

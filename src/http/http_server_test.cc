@@ -53,7 +53,7 @@ TEST_F(HttpServerTest, metrics_are_served_and_the_connection_is_closed) {
   EXPECT_THAT(response, HasSubstr("moldau_x_total 4\n"));
 }
 
-TEST_F(HttpServerTest, head_has_a_length_and_no_body) {
+TEST_F(HttpServerTest, head_response_has_content_length_but_no_body) {
   const std::string response = round_trip(server->port(), "HEAD /health HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_THAT(response, HasSubstr("Content-Length: 3\r\n"));
   EXPECT_THAT(response, ::testing::EndsWith("\r\n\r\n"));
@@ -65,7 +65,7 @@ TEST_F(HttpServerTest, malformed_and_oversized_requests_are_rejected) {
   EXPECT_THAT(round_trip(server->port(), "GET /" + std::string(20'000, 'a') + " HTTP/1.1\r\n\r\n"),
               StartsWith("HTTP/1.1 4"));
   EXPECT_THAT(round_trip(server->port(), "GET /health HTTP/1.1\r\nHost: x\r\n\r\n"), StartsWith("HTTP/1.1 200 "))
-      << "still serves";
+      << "the server must keep serving after bad requests";
 }
 
 TEST_F(HttpServerTest, port_in_use_error_names_the_setting) {
@@ -106,7 +106,7 @@ TEST_F(HttpServerTest, idle_and_half_sent_requests_do_not_lock_out_probes) {
   }
 }
 
-TEST(HttpServer, slow_scrapes_do_not_delay_probes_and_share_a_collection) {
+TEST(HttpServer, slow_scrapes_do_not_block_probes_and_are_coalesced) {
   struct SlowMetrics : FakeMetrics {
     std::promise<void> release;
     std::shared_future<void> released = release.get_future();
@@ -126,7 +126,7 @@ TEST(HttpServer, slow_scrapes_do_not_delay_probes_and_share_a_collection) {
   EXPECT_LT(node.collections, max_http_connections / 2);
 }
 
-// Responds only to /api/now.
+// Responds to /api/now immediately, and leaves all other requests pending.
 struct SlowPages : PageHandler {
   std::mutex mutex;
   std::condition_variable_any changed;
@@ -159,7 +159,7 @@ class HttpPagesTest : public ::testing::Test {
   std::unique_ptr<HttpServer> server = *HttpServer::start("127.0.0.1", 0, node, "1", &pages, {"own.example"});
 };
 
-TEST_F(HttpPagesTest, slow_requests_get_only_their_share_of_the_connections) {
+TEST_F(HttpPagesTest, pending_page_requests_cannot_use_all_connections) {
   Clients clients;
   clients.open(server->port(), max_page_requests, make_get_request("/api/slow"));
   pages.wait_for(max_page_requests);
@@ -193,7 +193,7 @@ TEST_F(HttpPagesTest, request_is_canceled_when_client_disconnects) {
   pages.changed.wait(lock, canceled, [] { return false; });
 }
 
-TEST_F(HttpPagesTest, a_proxy_on_this_machine_does_not_make_a_request_local) {
+TEST_F(HttpPagesTest, request_forwarded_by_local_proxy_is_not_local) {
   EXPECT_THAT(round_trip(server->port(), make_get_request("/api/now")), testing::EndsWith("local"));
   EXPECT_THAT(
       round_trip(server->port(), make_get_request("/api/now", "Host: [::1]:1\r\nX-Forwarded-For: 192.0.2.7\r\n")),

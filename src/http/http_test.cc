@@ -48,7 +48,7 @@ TEST(MetricsText, histogram_is_cumulative_in_seconds_with_inf_bucket) {
   EXPECT_THAT(text, HasSubstr("moldau_latency_seconds_sum{api=\"Fetch\"} 1000.001005\n"));
 }
 
-TEST(ProcessMetrics, include_memory_open_files_and_the_build) {
+TEST(ProcessMetrics, include_memory_open_files_and_build_info) {
   const std::string text = metrics_text(process_metrics("9.8.7"));
   for (const char* name : {"process_resident_memory_bytes", "process_open_fds", "process_cpu_seconds_total",
                            "process_start_time_seconds", "moldau_heap_bytes", "moldau_disk_written_bytes_total"}) {

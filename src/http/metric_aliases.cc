@@ -53,7 +53,7 @@ void add_metric_aliases(std::vector<MetricFamily>& families) {
     if (found == families.end()) continue;
     MetricFamily& copy = added.emplace_back(*found);
     copy.name = name.alias;
-    if (!copy.name.ends_with("_total")) copy.kind = MetricKind::gauge;  // as the JMX exporter reports it
+    if (!copy.name.ends_with("_total")) copy.kind = MetricKind::gauge;  // matches the JMX exporter's metric type
     for (MetricSample& sample : copy.samples)
       for (auto& [label, value] : sample.labels)
         if (label == name.source_label) label = name.alias_label;

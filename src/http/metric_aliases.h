@@ -8,7 +8,7 @@
 
 namespace moldau::http {
 
-// Adds a renamed copy of each family that has an alias.
+// Appends a renamed copy of each metric family that has an alias.
 void add_metric_aliases(std::vector<MetricFamily>& families);
 
 }  // namespace moldau::http

@@ -5,7 +5,7 @@
 namespace moldau::http {
 namespace {
 
-TEST(MetricAliases, are_copies_with_labels_that_dashboards_expect) {
+TEST(MetricAliases, alias_copies_metric_with_kafka_exporter_labels) {
   std::vector<MetricFamily> families{
       {.name = "moldau_group_lag_records",
        .help = "Records that a group has not read.",

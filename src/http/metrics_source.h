@@ -1,6 +1,7 @@
 // MetricsSource: the interface through which the HTTP server gets a node's metrics and readiness. collect() runs on a
-// dedicated thread. It may read the shards' thread-safe registries directly, but must query the shards for everything
-// else, with a timeout. The other functions run concurrently on the server's thread and must not block.
+// dedicated thread. It may read the shards' thread-safe metric registries directly, but must query the shards for all
+// other data, with a timeout. The other functions run on the server's I/O thread, concurrently with collect(), and must
+// not block.
 #pragma once
 
 #include <string>

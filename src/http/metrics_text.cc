@@ -22,7 +22,8 @@ prometheus::ClientMetric::Histogram histogram_of(const MetricSample& sample) {
     const bool is_last = i + 1 == sample.buckets.size();
     const uint64_t bound_us = LatencyHistogram::upper_bound_us(static_cast<int>(i));
     if (is_last || (i % 2 == 1 && bound_us >= min_bound_us)) {
-      // Values are whole microseconds, so bound + 1 is equally correct, and a rounder number.
+      // Report bound_us + 1, which is a rounder number. Latencies are recorded in whole microseconds, so it is also a
+      // valid upper bound for the bucket.
       const double bound = static_cast<double>(bound_us + 1) / us_per_second;
       histogram.bucket.push_back({cumulative, is_last ? std::numeric_limits<double>::infinity() : bound});
     }

@@ -12,7 +12,8 @@ class PageHandler {
  public:
   virtual ~PageHandler() = default;
 
-  // Must call `respond` exactly once, from any thread, possibly later. Runs on the server's thread and must not block.
+  // handle() must arrange for `respond` to be called exactly once, from any thread, possibly after handle() returns. It
+  // runs on the server's I/O thread and must not block.
   using ResponseCallback = std::move_only_function<void(HttpResponse)>;
   virtual void handle(HttpRequest request, ResponseCallback respond) = 0;
 };

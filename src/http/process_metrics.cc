@@ -59,7 +59,7 @@ void add_disk_bytes(std::vector<MetricFamily>& families) {
 int open_files() {
   DIR* directory = ::opendir("/proc/self/fd");
   if (directory == nullptr) return -1;
-  int count = -3;  // ., .. and the directory itself
+  int count = -3;  // excludes ".", ".." and the descriptor that opendir() uses
   while (::readdir(directory) != nullptr) ++count;
   ::closedir(directory);
   return count;
@@ -79,8 +79,8 @@ std::vector<MetricFamily> process_metrics(std::string_view version) {
     families.push_back(single_sample_family("process_cpu_seconds_total", "CPU time used, user and system.",
                                             MetricKind::counter, (field(14) + field(15)) / ticks));
     gauge("process_threads", "Number of threads in the process.", field(20));
-    gauge("process_virtual_memory_bytes", "Virtual memory.", field(23));
-    gauge("process_resident_memory_bytes", "Resident memory.",
+    gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.", field(23));
+    gauge("process_resident_memory_bytes", "Resident memory size in bytes.",
           field(24) * static_cast<double>(::sysconf(_SC_PAGESIZE)));
     if (const auto boot = boot_time_seconds())
       gauge("process_start_time_seconds", "Process start time, in seconds since the Unix epoch.",

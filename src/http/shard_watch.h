@@ -1,7 +1,7 @@
-// ShardWatch: a watchdog that detects hung shards. It keeps one no-op job posted to each shard. A busy shard runs the
-// job in its next turn; a shard that is blocked or in an infinite loop does not.
+// ShardWatchdog: detects hung shards. It keeps one no-op job posted to each shard. A busy shard runs the job in its
+// next event loop iteration; a shard that is blocked or in an infinite loop does not.
 //
-// It counts ticks instead of reading a clock, so suspending the whole process does not cause a false alarm.
+// The watchdog counts ticks instead of reading a clock, so suspending the whole process does not cause a false alarm.
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,7 @@ class ShardWatch {
 
   // `post` runs a job on the shard, and is called by tick(). Add all shards before the first tick.
   void add(std::string name, std::function<void(std::function<void()>)> post);
-  // Call once per interval, from a single thread. Logs when a shard hangs and when it recovers.
+  // Call once per `tick_interval`, from a single thread. Logs when a shard hangs and when it recovers.
   void tick();
   // One message per hung shard. Thread-safe.
   [[nodiscard]] std::vector<std::string> hung_shards() const;
@@ -29,7 +29,8 @@ class ShardWatch {
   struct WatchedShard {
     std::string name;
     std::function<void(std::function<void()>)> post;
-    // The number of ticks that the job has been pending; 0 once it has run. The job may outlive the watch.
+    // The number of ticks for which the no-op job has been pending; 0 once it has run. Shared with the job, which may
+    // outlive the watchdog.
     std::shared_ptr<std::atomic<int>> waited_ticks = std::make_shared<std::atomic<int>>(0);
     bool is_reported = false;
   };

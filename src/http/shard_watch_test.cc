@@ -8,7 +8,7 @@
 namespace moldau::http {
 namespace {
 
-TEST(ShardWatch, reports_hung_shard_but_not_slow_shard) {
+TEST(ShardWatchdog, reports_hung_shard_but_not_slow_shard) {
   ShardWatch watch;
   std::vector<std::function<void()>> queues[2];
   for (int i = 0; i < 2; ++i)
@@ -22,7 +22,7 @@ TEST(ShardWatch, reports_hung_shard_but_not_slow_shard) {
     turn(0);
   }
   EXPECT_THAT(watch.hung_shards(), testing::ElementsAre(testing::StartsWith("shard 1 has not responded for 44 s")));
-  EXPECT_EQ(queues[1].size(), 1U) << "jobs pile up";
+  EXPECT_EQ(queues[1].size(), 1U) << "jobs must not pile up on a hung shard";
   turn(1);
   EXPECT_THAT(watch.hung_shards(), testing::IsEmpty());
 }

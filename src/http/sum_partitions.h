@@ -7,8 +7,8 @@
 
 namespace moldau::http {
 
-// Removes the `partition` label and sums samples whose remaining labels match. Seconds and ratios use the maximum
-// instead.
+// Removes the `partition` label and sums samples whose remaining labels match. For metrics whose names end in _seconds
+// or _ratio, takes the maximum instead of the sum.
 void sum_partitions(MetricFamily& family);
 void sum_partitions(std::vector<MetricFamily>& families);
 

@@ -14,7 +14,7 @@ MetricFamily lags(std::string name) {
                       {.labels = {{"group", "billing"}, {"topic", "orders"}, {"partition", "1"}}, .value = 5}}};
 }
 
-TEST(SumPartitions, sums_record_counts_and_takes_maximum_of_ages) {
+TEST(SumPartitions, sums_lag_in_records_and_takes_maximum_of_lag_in_seconds) {
   std::vector<MetricFamily> families{lags("moldau_group_lag_records"), lags("moldau_group_lag_seconds")};
   sum_partitions(families);
   ASSERT_EQ(families[0].samples.size(), 2u);
