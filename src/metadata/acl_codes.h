@@ -24,15 +24,15 @@ inline constexpr std::string_view acl_wildcard = "*";
 
 struct AclCode {
   int8_t code;
-  std::string_view name;  // TransactionalId, DescribeConfigs
+  std::string_view name;  // such as "TransactionalId" or "DescribeConfigs"
 };
-// Excluding `any`.
+// All valid resource types and operations, excluding ANY.
 [[nodiscard]] std::span<const AclCode> acl_resource_types();
 [[nodiscard]] std::span<const AclCode> acl_operations();
 
 // Returns the name, or the code in decimal if it is unknown.
 [[nodiscard]] std::string acl_code_name(std::span<const AclCode> codes, int8_t code);
-// Ignores case, hyphens and underscores.
+// Looks up a code by name, ignoring case, hyphens and underscores. Returns null for an unknown name.
 [[nodiscard]] std::optional<int8_t> find_acl_code(std::span<const AclCode> codes, std::string_view name);
 
 // Human-readable form: "deny Write to User:bob from 10.0.0.0/8 on Topic:orders". Prefixed patterns end in "...".

@@ -68,7 +68,8 @@ std::optional<AclSearch::Acls> AclSearch::find(const AclFilter& filter) {
     candidates = &by_principal_.at(*filter.principal);
   Acls found;
   for (const Acl* acl : *candidates) {
-    // Comparing short names costs 1. A match costs more because it is copied into the response.
+    // A comparison costs one unit, plus one per 256 bytes of names. A matching ACL costs more because it is copied into
+    // the response.
     const size_t weight = 1 + (acl->resource_name.size() + acl->principal.size() + acl->host.size()) / 256;
     const bool is_match = filter.matches(*acl);
     cost_ += is_match ? 32 * weight : weight;

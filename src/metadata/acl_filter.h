@@ -35,8 +35,8 @@ class AclSearch {
   using Acls = std::vector<const Acl*>;
 
   AclSearch(const MetadataImage& image, std::span<const AclFilter> filters);
-  // `filter` must be one of the filters passed to the constructor. Returns null once the search has exceeded its cost
-  // limit of a few passes over all ACLs.
+  // Returns the ACLs that match `filter`, which must be one of the filters passed to the constructor. Returns null once
+  // all calls together have exceeded a work limit of a few passes over all ACLs.
   [[nodiscard]] std::optional<Acls> find(const AclFilter& filter);
 
  private:

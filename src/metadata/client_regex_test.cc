@@ -13,7 +13,7 @@ TEST(ClientRegex, accepts_typical_application_patterns) {
     EXPECT_NE(compile_client_regex(pattern), nullptr) << pattern.substr(0, 20);
 }
 
-TEST(ClientRegex, rejects_patterns_that_expand) {
+TEST(ClientRegex, rejects_invalid_and_overly_expensive_patterns) {
   EXPECT_EQ(compile_client_regex("a{1000}b{1000}c{1000}"), nullptr);
   EXPECT_EQ(compile_client_regex("\\pN\\pN\\pN\\pN\\pN\\pN\\pN\\pN\\pN"), nullptr);
   EXPECT_EQ(compile_client_regex("("), nullptr);

@@ -16,7 +16,7 @@ namespace moldau::metadata {
 struct ClientView {
   std::string_view listener;  // responses contain the brokers' endpoints on this listener
   std::string_view cluster_id;
-  int32_t node_id = -1;  // this broker; reported as controller if it is visible
+  int32_t node_id = -1;  // this broker's ID; see visible_controller()
   int16_t version = 0;   // API version
   const ClientAccess& access;
 };
@@ -24,8 +24,9 @@ struct ClientView {
 // The authorized operations value when the client did not request them.
 inline constexpr int32_t authorized_operations_omitted = std::numeric_limits<int32_t>::min();
 
-// The broker that is reported as controller, because it forwards requests to the real one (KIP-590). It must be among
-// the listed brokers, or clients would reject it. -1 if no broker is visible.
+// Returns the broker to report to clients as the controller. Any broker will do, because brokers forward admin requests
+// to the active controller (KIP-590), but it must be listed in the response, or clients would reject it. Returns -1 if
+// no unfenced broker has the client's listener.
 [[nodiscard]] int32_t visible_controller(const MetadataImage& image, const ClientView& view);
 
 // The broker's endpoint on the client's listener, even if the broker is fenced. Null if there is none.

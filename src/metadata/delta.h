@@ -1,5 +1,5 @@
-// Builds the next image: applies records one by one and collects the changes, for components that must react to them
-// (create a log, resign leadership, apply a setting).
+// Builds the next metadata image: applies records one by one and collects the changes, for components that must react
+// to those changes (create a log, resign leadership, apply a config).
 //
 // Metadata changes only through replay, on both controllers and brokers. A record that is inconsistent with the image
 // (a partition of an unknown topic) is an error: the log is corrupt or was misinterpreted, and continuing would spread
@@ -24,10 +24,10 @@ struct MetadataChanges {
     bool is_new = false;
     std::set<int32_t> partitions;  // created or changed; for a new topic, all partitions
   };
-  std::map<Uuid, TopicChange> topics;    // keys of the new image
+  std::map<Uuid, TopicChange> topics;    // created or changed topics, by topic ID
   std::vector<TopicPtr> deleted_topics;  // from the old image
   std::set<int32_t> brokers;             // registered, changed or unregistered
-  std::set<ConfigResource> configs;      // including those of deleted topics
+  std::set<ConfigResource> configs;      // resources whose configs changed, including deleted topics
   bool features = false;
   bool controllers = false;
   bool client_quotas = false;
@@ -91,7 +91,7 @@ class MetadataDelta {
   MetadataImage image_;
   MetadataChanges changes_;
   std::map<Uuid, std::shared_ptr<Topic>> mutable_topics_;  // mutable copies, owned by this delta
-  std::map<Uuid, TopicPtr> original_topics_;               // their previous versions
+  std::map<Uuid, TopicPtr> original_topics_;               // the modified topics as they were in the base image
 };
 
 // Applies a PartitionChangeRecord to a partition.

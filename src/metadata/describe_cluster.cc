@@ -57,11 +57,12 @@ protocol::DescribeClusterResponse make_describe_cluster_response(const protocol:
   if (listener_type == EndpointType::broker)
     response.controller_id = visible_controller(image, view);
   else if (view.cluster_id.empty())
-    response.controller_id = view.node_id;  // lets the voters of a new cluster verify which node they reached
+    // No cluster ID yet: lets a new cluster's voters verify which node they reached.
+    response.controller_id = view.node_id;
   else if (std::ranges::count(response.brokers, active_controller, &DescribedNode::broker_id) > 0)
     response.controller_id = active_controller;
   response.endpoint_type = request.endpoint_type;
-  // Keep the cluster id in the error response, because it is all that a new node needs.
+  // This error response still includes the cluster ID, which is all that a new node needs from DescribeCluster.
   if (listener_type == EndpointType::controller && image.feature_level(metadata_version_feature) > 0 &&
       !image.metadata_version().has_controller_registration()) {
     response.error_code = ErrorCode::unsupported_version;

@@ -41,7 +41,7 @@ DescribedTopic topic_with_error(const std::string& name, ErrorCode error) {
   return topic;
 }
 
-// Collects topics until the limit is reached, then sets the cursor.
+// Adds topics to a response until the partition limit is reached, then sets the cursor for the next page.
 class PageBuilder {
  public:
   PageBuilder(const MetadataImage& image, const ClientView& view, size_t limit)

@@ -9,7 +9,7 @@
 
 namespace moldau::metadata {
 
-// `max_partitions`: max.request.partition.size.limit.
+// `max_partitions` is the broker's max.request.partition.size.limit.
 [[nodiscard]] protocol::DescribeTopicPartitionsResponse make_describe_topic_partitions_response(
     const protocol::DescribeTopicPartitionsRequest& request, const MetadataImage& image, const ClientView& view,
     int32_t max_partitions);

@@ -58,7 +58,7 @@ const MetadataVersion* find_metadata_version(int16_t level) {
 }
 
 const MetadataVersion* find_metadata_version(std::string_view release) {
-  release = release.substr(0, release.find('.', release.find('.') + 1));  // 4.3.1 has the levels of 4.3
+  release = release.substr(0, release.find('.', release.find('.') + 1));  // drop the patch version
   const MetadataVersion* found = nullptr;
   for (const MetadataVersion& candidate : versions)
     if (candidate.name == release || candidate.name.substr(0, candidate.name.find('-')) == release) found = &candidate;

@@ -24,13 +24,13 @@ using FeatureLevels = PersistentMap<std::string, int16_t>;
 struct Feature {
   std::string_view name;
   protocol::VersionRange supported;
-  // The lowest metadata.version at which levels 1 and 2 are the default for a new cluster; 0 if the level does not
-  // exist.
+  // For feature levels 1 and 2: the lowest metadata.version at which a new cluster enables that level by default; 0 if
+  // the level does not exist.
   std::array<int16_t, 2> default_since;
 };
 
-// In the order of a new cluster's bootstrap records: metadata.version, then the others by name. kraft.version is last,
-// because a control record finalizes it instead of a FeatureLevelRecord.
+// Returns the features in the order of a new cluster's bootstrap records: metadata.version, then the others by name.
+// kraft.version is last, because it is finalized by a control record rather than a FeatureLevelRecord.
 [[nodiscard]] std::span<const Feature> supported_features();
 // Null if the feature is unknown.
 [[nodiscard]] const Feature* find_feature(std::string_view name);
@@ -38,7 +38,7 @@ struct Feature {
 // The properties of a metadata.version level: which records and record versions may be written (KIP-778).
 struct MetadataVersion {
   int16_t level;
-  std::string_view name;     // 4.3-IV0
+  std::string_view name;     // such as "4.3-IV0"
   bool did_metadata_change;  // whether the metadata format differs from the previous level
   int16_t register_broker_record;
   int16_t partition_record;  // version of PartitionRecord and PartitionChangeRecord
@@ -60,14 +60,15 @@ inline constexpr int16_t default_metadata_version = 33;  // for new clusters
 
 // Null for unknown levels.
 [[nodiscard]] const MetadataVersion* find_metadata_version(int16_t level);
-// The latest level of a release, such as 4.3 or 4.3.1, or the one with this name (4.3-IV0). Null if there is none.
+// Accepts a release such as "4.3" or "4.3.1", which selects that release's latest level, or an exact name such as
+// "4.3-IV0". Returns null if there is no match.
 [[nodiscard]] const MetadataVersion* find_metadata_version(std::string_view release);
 
 // The level that a new cluster with this metadata.version starts with.
 [[nodiscard]] int16_t default_level(const Feature& feature, int16_t metadata_version);
 
-// Returns an error that names each unsupported level and a solution, or null if this release supports all of them. A
-// supported level does not imply that this node implements everything it allows.
+// Returns an error that names each unsupported feature level and suggests a fix, or null if this release supports all
+// the levels. Supporting a level does not imply that this node implements everything that the level enables.
 [[nodiscard]] std::optional<std::string> unsupported_features(const FeatureLevels& finalized);
 
 // Returns an error if a feature cannot have this level because of the levels of other features (KIP-1022); otherwise

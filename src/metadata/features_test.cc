@@ -11,7 +11,7 @@ FeatureLevels levels(std::initializer_list<std::pair<const char*, int16_t>> list
   return all;
 }
 
-TEST(Features, the_defaults_of_every_release_are_supported_and_consistent) {
+TEST(Features, default_levels_of_every_release_are_supported_and_consistent) {
   for (int16_t version = minimum_metadata_version; version <= latest_metadata_version; ++version) {
     FeatureLevels fresh;
     for (const Feature& feature : supported_features())
@@ -21,7 +21,7 @@ TEST(Features, the_defaults_of_every_release_are_supported_and_consistent) {
   }
 }
 
-TEST(Features, rejects_newer_features_with_name_and_advice) {
+TEST(Features, unsupported_feature_error_names_feature_and_gives_advice) {
   const auto newer =
       unsupported_features(levels({{"metadata.version", 34}, {"group.version", 1}, {"rocket.version", 2}}));
   ASSERT_TRUE(newer);

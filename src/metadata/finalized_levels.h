@@ -7,7 +7,8 @@
 
 namespace moldau::metadata {
 
-// The levels after replaying these records on an empty log. Omits level 0, like an image.
+// Returns the feature levels that result from replaying these records on an empty log. As in a MetadataImage, features
+// at level 0 are omitted.
 [[nodiscard]] FeatureLevels finalized_by(const MetadataRecords& records);
 
 }  // namespace moldau::metadata

@@ -5,7 +5,7 @@
 namespace moldau::metadata {
 namespace {
 
-TEST(FinalizedLevels, can_be_determined_before_the_bootstrap_is_written) {
+TEST(FinalizedLevels, detects_unsupported_levels_in_bootstrap_records) {
   MetadataRecords records(3);
   const std::pair<const char*, int16_t> inputs[] = {
       {"metadata.version", 34}, {"group.version", 1}, {"share.version", 0}};

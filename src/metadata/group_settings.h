@@ -12,7 +12,8 @@ namespace moldau::metadata {
 // `name` is the group config key; the broker key has a `group.` prefix. The value is clamped to the broker's limits.
 [[nodiscard]] int32_t group_setting(const MetadataImage& image, const std::string& group_id, const std::string& name,
                                     const LimitedSetting& broker);
-// For a group config without a broker-level default.
+// Overload for a group config that has no broker-level counterpart. Returns the group's override, or else
+// `default_value`.
 [[nodiscard]] std::string group_setting(const MetadataImage& image, const std::string& group_id,
                                         const std::string& name, std::string default_value);
 

@@ -9,7 +9,7 @@ namespace moldau::metadata {
 
 namespace {
 
-// shared_ptr compares addresses; this compares the values.
+// Compares two maps by their pointed-to values, since shared_ptr's operator== compares only addresses.
 template <class Key, class Value>
 bool same_values(const PersistentMap<Key, std::shared_ptr<const Value>>& a,
                  const PersistentMap<Key, std::shared_ptr<const Value>>& b) {

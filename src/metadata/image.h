@@ -1,8 +1,8 @@
-// The cluster's metadata as of one offset of the metadata log: brokers, topics, configuration, ids, quotas, security.
-// Created by replaying records (delta.h) and immutable, so any thread may read it.
+// The cluster's metadata as of one offset of the metadata log: brokers, topics, configs, producer IDs, quotas, ACLs and
+// credentials. An image is created by replaying records (delta.h) and is immutable, so any thread may read it.
 //
-// All sections are persistent maps, so a new image costs little more than its changes. The image also retains data that
-// Moldau does not use, because snapshots must preserve it.
+// All sections are persistent (structurally shared) maps, so a new image costs little more than its changes. The image
+// also retains data that Moldau does not use, because snapshots must preserve that data.
 #pragma once
 
 #include <array>
@@ -26,7 +26,7 @@ namespace moldau::metadata {
 
 inline constexpr int32_t no_leader = -1;
 
-// Directory ids that denote a state (KIP-858).
+// Reserved directory IDs, which denote a replica's state rather than a real log directory (KIP-858).
 inline constexpr Uuid unassigned_directory{0, 0};
 inline constexpr Uuid lost_directory{0, 1};
 inline constexpr Uuid migrating_directory{0, 2};
@@ -47,8 +47,9 @@ struct Partition {
   int32_t leader_epoch = -1;
   int32_t partition_epoch = -1;
 
-  // There has been no unclean leader election after this leader epoch. This is not persisted in any record: after a
-  // snapshot is loaded, it is the leader epoch at the time of the snapshot. It is therefore ignored in comparisons.
+  // The leader epoch since which there has been no unclean leader election. No record stores this value, so after a
+  // snapshot is loaded, it is the leader epoch at the time of the snapshot. It can therefore differ between nodes, and
+  // is ignored in comparisons.
   struct CleanSince {
     int32_t leader_epoch = INT32_MAX;
     friend bool operator==(const CleanSince&, const CleanSince&) { return true; }
@@ -123,7 +124,7 @@ enum class ResourceType : int8_t {
 
 struct ConfigResource {
   ResourceType type = ResourceType::unknown;
-  std::string name;  // for brokers, the id in decimal; empty: the default for all brokers
+  std::string name;  // for a broker, its ID in decimal, or empty for the cluster-wide default
   friend auto operator<=>(const ConfigResource&, const ConfigResource&) = default;
 };
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
@@ -200,7 +201,7 @@ struct MetadataImage {
   size_t partition_count = 0;
   PersistentMap<ConfigResource, std::shared_ptr<const ConfigMap>> configs;  // never contains empty maps
   PersistentMap<QuotaEntity, std::map<std::string, double>> client_quotas;  // never contains empty maps
-  int64_t next_producer_id = -1;  // the first unallocated id; -1: none has been allocated
+  int64_t next_producer_id = -1;  // the first unallocated producer ID; -1 if none has been allocated
   PersistentMap<Uuid, Acl> acls;
   PersistentMap<ScramKey, ScramCredential> scram_credentials;
   PersistentMap<std::string, DelegationToken> delegation_tokens;
@@ -209,7 +210,8 @@ struct MetadataImage {
   [[nodiscard]] const Topic* find_topic(std::string_view name) const;
   [[nodiscard]] const Topic* find_topic(const Uuid& id) const;
   [[nodiscard]] const Broker* find_broker(int32_t id) const;
-  // Registered, unfenced and not shutting down, so it may lead and be in an ISR.
+  // Whether the broker is registered, unfenced and not in controlled shutdown, so that it may be a leader or ISR
+  // member.
   [[nodiscard]] bool is_active(int32_t broker) const;
   // The dynamic configuration of a resource; empty if there is none.
   [[nodiscard]] const ConfigMap& find_configs(const ConfigResource& resource) const;

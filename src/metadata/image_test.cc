@@ -69,11 +69,11 @@ TEST(Replay, reports_creation_change_and_deletion_of_a_topic) {
   EXPECT_EQ((*published)->changes.deleted_topics.front()->partitions.at(1).leader, 2);
   EXPECT_TRUE((*published)->changes.topics.empty());
   EXPECT_TRUE((*published)->changes.configs.contains({ResourceType::topic, "t"}));
-  EXPECT_TRUE((*published)->image->configs.empty()) << "its configuration is deleted too";
+  EXPECT_TRUE((*published)->image->configs.empty()) << "the topic's configs are deleted too";
   EXPECT_EQ((*published)->image->partition_count, 0U);
 }
 
-TEST(Replay, a_change_copies_few_partitions_of_a_large_topic) {
+TEST(Replay, partition_change_does_not_copy_whole_topic) {
   MetadataRecords records{topic_record("t", id_of(1))};
   for (int32_t index = 0; index < 1000; ++index) records.push_back(new_partition_record(id_of(1), index));
   const MetadataImagePtr before = image_of(records, Offset(0), LeaderEpoch(1), 0).value();
@@ -163,7 +163,7 @@ TEST(Replay, transactions_are_applied_atomically) {
   EXPECT_FALSE(loader.load(MetadataRecords{end}, Offset(10), LeaderEpoch(2), 0)) << "no transaction is open";
 }
 
-TEST(Replay, clearing_the_elr_changes_only_partitions_that_have_one) {
+TEST(Replay, clear_elr_record_changes_only_partitions_with_elr) {
   const Uuid id = id_of(1);
   protocol::PartitionChangeRecord change;
   change.topic_id = id;
@@ -184,7 +184,7 @@ TEST(Replay, clearing_the_elr_changes_only_partitions_that_have_one) {
   }
 }
 
-TEST(Replay, changing_one_topic_shares_all_others) {
+TEST(Replay, unchanged_topics_are_shared_between_images) {
   MetadataRecords records;
   for (int64_t i = 0; i < 10'000; ++i) {
     records.push_back(topic_record(fmt::format("topic-{}", i), id_of(i + 1)));

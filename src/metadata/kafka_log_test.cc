@@ -75,7 +75,7 @@ MetadataImagePtr replay_log(const std::string& directory, Offset end = Offset(IN
 
 std::string format_ids(const std::vector<int32_t>& ids) { return fmt::format("[{}]", fmt::join(ids, ",")); }
 
-// In the format of expected.txt.
+// Formats the image like the test vectors' expected.txt.
 std::string dump_image(const MetadataImage& image) {
   std::vector<std::string> lines;
   for (const auto& [name, level] : image.features) lines.push_back(fmt::format("feature {} {}", name, level));
@@ -119,7 +119,7 @@ TEST(KafkaMetadataLog, records_round_trip_byte_for_byte) {
 }
 
 TEST(KafkaMetadataLog, replay_matches_state_observed_by_clients) {
-  // At offset 277 the node began to shut down; the clients' requests came before that.
+  // The node began to shut down at offset 277, and expected.txt was captured before the shutdown.
   EXPECT_EQ(dump_image(*replay_log("clean", Offset(277))), vector_file("clean/expected.txt"));
   EXPECT_EQ(dump_image(*replay_log("killed")), vector_file("killed/expected.txt"));
 }

@@ -69,8 +69,8 @@ result<std::optional<PublishedMetadata>, std::string> MetadataLoader::load(std::
     }
     ++offset;
   }
-  // Publishing now would expose a partial operation, which the next active controller aborts if this one fails
-  // (KIP-868).
+  // Do not publish while a transaction is open. That would expose a partial operation, which is aborted if the active
+  // controller fails over (KIP-868).
   if (in_transaction_) return std::nullopt;
 
   flush_delta(offset - 1, epoch, timestamp_ms);

@@ -1,8 +1,8 @@
 // Loads the metadata log: applies complete batches in order and publishes an image after each one. The records of a
 // metadata transaction (KIP-868) take effect atomically when it ends, or not at all if it is aborted.
 //
-// The owner passes in committed batches, except for the controller, which passes batches as it appends them. Not
-// thread-safe.
+// Callers pass in only committed batches, except for the active controller, which passes in batches as it appends them.
+// Not thread-safe.
 #pragma once
 
 #include <optional>
@@ -33,7 +33,8 @@ class MetadataLoader {
                                                                            Offset first_offset, LeaderEpoch epoch,
                                                                            int64_t timestamp_ms);
 
-  // A control record finalizes kraft.version, and raft/ reads it. The next image contains the new level.
+  // Sets kraft.version for the next image. It is set separately because it comes from a control record, which only the
+  // Raft layer reads.
   void set_kraft_version(int16_t level) { kraft_version_ = level; }
 
   // The last published image; empty before the first batch.
@@ -43,7 +44,7 @@ class MetadataLoader {
  private:
   void flush_delta(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms);
 
-  MetadataImagePtr image_;              // published
+  MetadataImagePtr image_;              // the last published image
   MetadataImagePtr stable_image_;       // includes unpublished changes, but not those of an open transaction
   MetadataChanges changes_;             // difference between image_ and stable_image_
   std::optional<MetadataDelta> delta_;  // based on stable_image_

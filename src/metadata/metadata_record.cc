@@ -26,7 +26,7 @@ namespace {
 
 // The information needed to decode a record type.
 struct RecordType {
-  std::string_view name;  // empty: there is no such type
+  std::string_view name;  // empty for an unassigned record type ID
   protocol::VersionRange versions;
   void (*read_new)(protocol::Reader& reader, MetadataRecord::Message& message, int16_t version) = nullptr;
 };

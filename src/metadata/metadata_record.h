@@ -1,8 +1,8 @@
 // A record of the metadata log: a message type of Kafka 4.4 and the version in which it is written.
 //
-// The log record has a null key; its value starts with a frame (protocol/record_frame.h), followed by the message.
-// Unknown types and versions come from a newer Kafka. They are errors, because skipping a record would make this node's
-// metadata wrong.
+// The log record has a null key; its value starts with a frame header (protocol/record_frame.h), followed by the
+// message. An unknown type or version, as written by a newer Kafka, is an error, because skipping the record would
+// leave this node with incorrect metadata.
 #pragma once
 
 #include <cstdint>
@@ -56,7 +56,8 @@ struct MetadataRecord {
                    protocol::RemoveDelegationTokenRecord, protocol::RegisterControllerRecord, protocol::ClearElrRecord,
                    protocol::UnregisterControllerRecord>;
 
-  // Defined out of line, because instantiating this large variant in every user slowed down compilation.
+  // The special member functions are defined out of line, because instantiating them for this large variant in every
+  // translation unit slows down compilation.
   MetadataRecord();
   MetadataRecord(Message record_message, int16_t record_version);
   MetadataRecord(const MetadataRecord&);
@@ -72,8 +73,7 @@ struct MetadataRecord {
 };
 using MetadataRecords = std::vector<MetadataRecord>;
 
-// Returns the value of the log record.
-// Empty if it cannot be encoded (protocol::Writer::failed()).
+// Returns the value of the log record; empty if the record cannot be encoded (protocol::Writer::failed()).
 [[nodiscard]] Bytes encode_record(const MetadataRecord& record);
 // The error names the unsupported type or version, or says why the bytes are invalid.
 [[nodiscard]] result<MetadataRecord, std::string> decode_record(ByteView value);

@@ -22,7 +22,8 @@ using ResponsePartition = MetadataResponse::MetadataResponsePartition;
 constexpr int16_t first_version_with_topic_ids_in_request = 12;
 constexpr int16_t last_version_with_cluster_operations = 10;
 
-// Filters out offline replicas. Version 0 omits them and reports REPLICA_NOT_AVAILABLE for the partition.
+// Returns the brokers that are unfenced and have this listener. Metadata v0 omits all other replicas, and reports
+// REPLICA_NOT_AVAILABLE for the partition.
 std::vector<int32_t> visible_brokers(const MetadataImage& image, const std::vector<int32_t>& brokers,
                                      std::string_view listener) {
   std::vector<int32_t> visible;
@@ -113,7 +114,7 @@ void add_by_id(const std::set<Uuid>& ids, const MetadataImage& image, const Clie
     if (topic == nullptr) continue;
     if (view.access.may_describe_topic(topic->name, true))
       response.topics.push_back(describe(image, *topic, view));
-    else  // the client already knows the id
+    else  // return the topic ID, which the client already knows, but not the name
       unauthorized.push_back(error_topic(std::nullopt, id, ErrorCode::topic_authorization_failed));
   }
   std::ranges::move(unauthorized, std::back_inserter(response.topics));

@@ -18,7 +18,7 @@ struct MetadataResult {
   std::vector<std::string> to_create;
 };
 
-// `may_create`: auto.create.topics.enable.
+// `may_create` is the value of auto.create.topics.enable.
 [[nodiscard]] MetadataResult make_metadata_response(const protocol::MetadataRequest& request,
                                                     const MetadataImage& image, const ClientView& view,
                                                     bool may_create);

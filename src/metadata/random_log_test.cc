@@ -174,7 +174,7 @@ void expect_every_difference(const MetadataImage& before, const MetadataImage& a
   EXPECT_EQ(deleted, changes.deleted_topics.size());
 }
 
-TEST(RandomLog, the_changes_include_every_topic_that_differs) {
+TEST(RandomLog, change_set_includes_every_modified_topic) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     RandomLog log(seed);
     MetadataLoader loader;
@@ -189,7 +189,7 @@ TEST(RandomLog, the_changes_include_every_topic_that_differs) {
       offset += static_cast<int64_t>(records.size());
       const auto& [image, changes] = **published;
       expect_every_difference(*before, *image, changes);
-      // The same image from a snapshot shares nothing with the old one.
+      // Repeat the check with an image rebuilt from a snapshot, which shares no memory with the previous image.
       const MetadataImagePtr reread = image_with(snapshot_records(*image));
       expect_every_difference(*before, *reread, changes_between(*before, *reread));
       EXPECT_TRUE(changes_between(*image, *reread).empty());

@@ -97,7 +97,7 @@ TEST(Metadata, lists_active_brokers_on_the_clients_listener_and_one_of_them_as_c
   EXPECT_EQ(make_metadata_response(for_topics({}), *cluster(), other_view, true).response.controller_id, -1);
 }
 
-TEST(Metadata, lists_the_fenced_brokers_while_none_is_active) {
+TEST(Metadata, lists_fenced_brokers_if_all_brokers_are_fenced) {
   MetadataRecords records{make_broker_record(1, true), make_broker_record(2, true),
                           make_broker_record(3, false, {"INTERNAL"})};
   add_topic(records, "t", 1, {led_by(-1, {1, 2}, {})});
@@ -134,7 +134,7 @@ TEST(Metadata, reports_partition_leader_and_offline_replicas) {
   EXPECT_EQ(leaderless.error_code, ErrorCode::leader_not_available);
   EXPECT_EQ(leaderless.leader_id, -1);
   EXPECT_EQ(leaderless.leader_epoch, 7);
-  EXPECT_EQ(topics.at(1).partitions.at(0).offline_replicas, Ids{2}) << "its directory is offline";
+  EXPECT_EQ(topics.at(1).partitions.at(0).offline_replicas, Ids{2}) << "the replica's log directory is offline";
 }
 
 TEST(Metadata, old_versions_report_missing_replicas_as_errors) {

@@ -8,7 +8,7 @@ int64_t entry_bytes(const auto&... fields) {
   return (node_bytes + ... + std::ssize(fields));
 }
 
-// These three accept either an image entry or its record.
+// These three functions accept either an entry of the image or the corresponding metadata record.
 int64_t acl_bytes(const auto& acl) { return entry_bytes(acl.resource_name, acl.principal, acl.host); }
 
 int64_t credential_bytes(const std::string& user, const auto& credential) {

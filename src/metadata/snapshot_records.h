@@ -10,7 +10,7 @@ namespace moldau::metadata {
 
 [[nodiscard]] MetadataRecords snapshot_records(const MetadataImage& image);
 
-// Individual records, which the controller writes too.
+// Builders for individual records. The controller also uses them when it writes to the metadata log.
 [[nodiscard]] MetadataRecord partition_record(const Uuid& topic_id, const Partition& partition,
                                               const MetadataVersion& version);
 [[nodiscard]] MetadataRecord broker_record(const Broker& broker, const MetadataVersion& version);

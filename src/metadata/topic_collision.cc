@@ -6,7 +6,7 @@ namespace moldau::metadata {
 
 namespace {
 
-// Backtracking search: tries both separators at each separator position from `start` onward, and prunes prefixes that
+// Backtracking search: tries both '.' and '_' at each separator position from `start` onward, and prunes prefixes that
 // no topic has. Most clusters use separators consistently, so this takes only a few lookups, no matter how many topics
 // share a prefix.
 bool find_collision(const MetadataImage& image, std::string_view name, std::string& candidate, size_t start) {

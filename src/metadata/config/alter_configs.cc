@@ -24,7 +24,7 @@ enum class Operation : int8_t { set = 0, remove = 1, append = 2, subtract = 3 };
 struct Change {
   std::string name;
   Operation operation = Operation::set;
-  std::string value;  // empty for remove
+  std::string value;  // empty for a DELETE operation
 };
 
 constexpr std::size_t max_value_bytes = 32767;
@@ -43,8 +43,8 @@ std::string_view operation_name(Operation operation) {
   MOLDAU_UNREACHABLE("invalid config operation");
 }
 
-// Returns null for a key that is unknown for this resource type. Kafka's config schema omits client metrics keys, so it
-// treats none of them as a list.
+// Returns null for a key that is unknown for this resource type. That includes all client metrics keys: Kafka's config
+// schema omits them, so Kafka rejects APPEND and SUBTRACT on them.
 const ConfigKey* find_key(ResourceType type, std::string_view name) {
   switch (type) {
     case ResourceType::topic:
@@ -98,7 +98,8 @@ MetadataRecord config_record(const ConfigResource& resource, std::string name, s
   return {std::move(record), 0};
 }
 
-// One request's view of the cluster. Broker layers and topic defaults are derived once.
+// Validates the config changes of one request and converts them to records. The broker's config layers and the topic
+// defaults are computed once per request.
 class ConfigAlterer {
  public:
   ConfigAlterer(const ConfigContext& context, const MetadataImage& image)
@@ -118,7 +119,8 @@ class ConfigAlterer {
     const auto& current = image_.find_configs(resource);
     ConfigMap next = replace_all ? ConfigMap{} : current;
     if (replace_all && resource.type == ResourceType::topic) next = settings_kept_if_omitted(current);
-    // An obsolete key stored by an earlier release must not block all further changes.
+    // Exclude unknown stored keys from validation; otherwise an obsolete key written by an earlier release would block
+    // all further changes.
     if (resource.type == ResourceType::topic || resource.type == ResourceType::group)
       std::erase_if(next, [&](const auto& stored) { return find_key(resource.type, stored.first) == nullptr; });
     MetadataRecords resource_records;
@@ -186,7 +188,8 @@ class ConfigAlterer {
   }
 
  private:
-  // An implied config replaces any record for the same key in `records`.
+  // Validates the schedule topic rules, and adds records for the configs that those rules imply. An implied config
+  // replaces any record for the same key in `records`.
   ApiError apply_schedule_rules(const ConfigResource& topic, const ConfigMap& requested, MetadataRecords& records) {
     const size_t partitions = image_.find_topic(topic.name)->partitions.size();
     ConfigMap completed = requested;

@@ -27,9 +27,9 @@ enum class ConfigSource : int8_t {
 
 struct BrokerLayers {
   const ConfigMap* static_config;  // the config that the node was started with
-  ConfigMap dynamic_default;       // cluster-wide; inapplicable values are omitted
-  ConfigMap dynamic_broker;        // per-broker; inapplicable values are omitted
-  ConfigMap effective;             // all three, merged
+  ConfigMap dynamic_default;       // cluster-wide; filtered by applicable_dynamic_values()
+  ConfigMap dynamic_broker;        // per-broker; filtered by applicable_dynamic_values()
+  ConfigMap effective;             // the three layers merged by precedence
 };
 
 [[nodiscard]] BrokerLayers broker_layers(const ConfigMap& static_config, const MetadataImage& image, int32_t node_id);
@@ -45,7 +45,7 @@ struct ConfigSynonymValue {
 };
 
 // Returns the synonyms of a broker config, with their values and sources, in order of precedence. As in Kafka, the list
-// starts at the first entry for `key` itself; it is empty if there is none.
+// starts at the first entry for `key` itself, and is empty if `key` has neither a value nor a default.
 [[nodiscard]] std::vector<ConfigSynonymValue> config_synonyms(const BrokerLayers& layers, std::string_view key);
 
 // Whether a config can be set only per broker and not cluster-wide, such as listener and security configs.

@@ -18,7 +18,8 @@ namespace {
 
 using protocol::ErrorCode;
 
-// Checks that every key is in the table and every value is valid; `noun` is used in the error message.
+// Checks that every key is in the table and every value is valid. `resource_kind`, such as "topic", appears in the
+// error message.
 ApiError check_keys_and_values(const ConfigMap& settings, ConfigTable table, std::string_view noun) {
   for (const auto& [name, text] : settings)
     if (!find_config_key(table, name)) return invalid_config(fmt::format("Unknown {} config name: {}", noun, name));
@@ -69,7 +70,7 @@ ApiError check_supported(const ConfigMap& dynamic) {
 
 struct Bounds {
   std::string_view key;
-  std::string_view min_key;  // broker config key; empty: unbounded
+  std::string_view min_key;  // the broker config that holds the lower bound; empty if there is no bound
   std::string_view max_key;
 };
 
@@ -137,8 +138,8 @@ ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defa
 }
 
 ApiError check_broker_configs(const ConfigMap& dynamic, bool per_broker) {
-  // Unknown keys are stored too, for plugins. Limit their number, because replaying a record copies all configs of its
-  // resource.
+  // Unknown keys are stored too, because plugins may use them. Limit the number of keys, because replaying a
+  // ConfigRecord copies all configs of its resource.
   constexpr size_t max_settings = 1000;
   if (dynamic.size() > max_settings)
     return invalid_request(fmt::format("A broker can have at most {} dynamic settings.", max_settings));

@@ -12,14 +12,16 @@ namespace moldau::metadata {
 // topic_defaults().
 [[nodiscard]] ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defaults);
 
-// Validates the dynamic configs of one broker, or the cluster-wide ones if `per_broker` is false. Covers only checks
-// that are independent of the static config. Fails with INVALID_REQUEST.
+// Validates the dynamic configs of one broker, or the cluster-wide defaults if `per_broker` is false. Covers only
+// checks that are independent of the static config. Fails with INVALID_REQUEST.
 [[nodiscard]] ApiError check_broker_configs(const ConfigMap& dynamic, bool per_broker);
 
-// The remaining broker checks, on the `current` and `proposed` effective configs. Fails with INVALID_REQUEST.
+// Runs the broker checks that depend on the static config, given the `current` and `proposed` effective configs. Fails
+// with INVALID_REQUEST.
 [[nodiscard]] ApiError check_broker_change(const ConfigMap& current, const ConfigMap& proposed);
 
-// Validates all configs of a group against the bounds in `broker`. Fails with INVALID_CONFIG.
+// Validates all configs of a group against the limits in the broker's effective config, `broker`. Fails with
+// INVALID_CONFIG.
 [[nodiscard]] ApiError check_group_configs(const ConfigMap& settings, const ConfigMap& broker);
 
 // Validates all configs of a client metrics subscription (KIP-714). Fails with INVALID_REQUEST or INVALID_CONFIG.

@@ -29,10 +29,12 @@ enum class Importance : uint8_t { high, medium, low };
 // The widest scope in which a config can be updated dynamically (KIP-226).
 enum class UpdateMode : uint8_t { read_only, per_broker, cluster_wide };
 
-// Moldau's support for a key. Startup fails if a `rejected` key has a non-default value.
+// Moldau's support for a key: `effective` keys are honored, and `none` keys are accepted but have no effect. Startup
+// fails if a `rejected` key has a non-default value.
 enum class Support : uint8_t { effective, none, rejected };
 
-// The unit of a broker synonym for a topic config in milliseconds; `same` if no conversion is needed.
+// The time unit of a broker config that supplies the default for a topic config in milliseconds; `same` if no
+// conversion is needed.
 enum class TimeUnit : uint8_t { same, minutes, hours };
 
 struct BrokerSynonym {
@@ -40,13 +42,14 @@ struct BrokerSynonym {
   TimeUnit unit;
 };
 
+// The valid values of a config key, like Kafka's ConfigDef.Validator.
 struct Allowed {
   enum class Kind : uint8_t {
     any,
-    range,               // minimum <= value <= maximum, or value == also
-    one_of,              // choices
-    one_of_ignore_case,  // choices, case-insensitive
-    list_of,             // non-empty entries, from choices if there are any; duplicates are dropped
+    range,               // minimum <= value <= maximum, or value == sentinel
+    one_of,              // one of `choices`
+    one_of_ignore_case,  // one of `choices`, ignoring case
+    list_of,             // non-empty entries, limited to `choices` if set; duplicates are dropped
     non_empty_string,    // null is allowed
     non_null,
     quorum_voters,       // ID@HOST:PORT,...
@@ -66,15 +69,15 @@ struct Allowed {
 struct ConfigKey {
   std::string_view name;
   ConfigType type;
-  std::optional<std::string_view> default_value;  // as Kafka prints it; nullopt: null, or required
+  std::optional<std::string_view> default_value;  // as Kafka prints it; unset if the key has no default
   bool required;
   Allowed allowed;
   Importance importance;
   UpdateMode update_mode;
   Support support;
   bool internal;                               // hidden from DescribeConfigs unless set
-  std::span<const std::string_view> synonyms;  // broker keys: the same setting in other units
-  std::span<const BrokerSynonym> broker_keys;  // topic and group keys: sources of the default, by precedence
+  std::span<const std::string_view> synonyms;  // for broker keys: the same setting in other units
+  std::span<const BrokerSynonym> broker_keys;  // for topic and group keys: sources of the default, by precedence
   std::string_view description;                // one or two sentences of documentation
 };
 

@@ -1,4 +1,4 @@
-// Unparsed configs as a string map: the form in which they are supplied, stored in records and merged.
+// ConfigMap: unparsed config values by key. Configs are supplied, stored in records and merged in this form.
 #pragma once
 
 #include <functional>
@@ -12,7 +12,7 @@ namespace moldau::metadata {
 
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
 
-// Null if not set.
+// Returns the key's unparsed value, or null if the key is not set.
 [[nodiscard]] inline const std::string* find_raw_value(const ConfigMap& map, std::string_view key) {
   const auto found = map.find(key);
   return found == map.end() ? nullptr : &found->second;
@@ -27,7 +27,7 @@ using ConfigMap = std::map<std::string, std::string, std::less<>>;
 // Returns the value of a node config, or its default. The key must exist, and its value must be valid if set.
 [[nodiscard]] ConfigValue node_value(const ConfigMap& props, std::string_view key);
 
-// Typed variants of node_value. Null becomes 0 or empty.
+// Typed variants of node_value(). A null value is returned as 0, an empty string or an empty list.
 [[nodiscard]] int64_t node_integer(const ConfigMap& props, std::string_view key);
 [[nodiscard]] bool node_boolean(const ConfigMap& props, std::string_view key);
 [[nodiscard]] std::string node_string(const ConfigMap& props, std::string_view key);

@@ -35,8 +35,8 @@ enum class ConfigTable : uint8_t {
 // Looks up a key from an earlier Kafka release, or an authorizer key. Returns null if there is none.
 [[nodiscard]] const RemovedKey* find_removed_key(std::string_view name);
 
-// Returns the known key closest to a mistyped one (edit distance at most 8 and at most a third of its length), or an
-// empty string.
+// Returns the known key closest to the mistyped `name`, or an empty string if no key is close enough. The edit distance
+// may be at most 8, and at most a third of the length of `name`.
 [[nodiscard]] std::string_view nearest_node_key(std::string_view name);
 
 }  // namespace moldau::metadata

@@ -14,8 +14,8 @@
 
 namespace moldau::metadata {
 
-// boolean: bool; int, short, long: int64_t; double: double; list: vector; string, class, password: string;
-// null: monostate.
+// A parsed config value. Kafka's BOOLEAN is stored as bool; INT, SHORT and LONG as int64_t; DOUBLE as double; LIST as a
+// vector; and STRING, CLASS and PASSWORD as a string. A null value is std::monostate.
 using ConfigValue = std::variant<std::monostate, bool, int64_t, double, std::string, std::vector<std::string>>;
 
 // A validation error. The message is one sentence with the key, the value (hidden if sensitive) and the valid values.
@@ -36,7 +36,7 @@ struct ConfigError {
 // A human-readable description of the valid values: "a 32-bit integer of at least 1".
 [[nodiscard]] std::string describe_valid_values(const ConfigKey& key);
 
-// Java's Double.toString.
+// Formats a number like Java's Double.toString().
 [[nodiscard]] std::string format_java_double(double value);
 
 // Strips leading and trailing characters up to U+0020, like Java's String.trim.

@@ -241,7 +241,8 @@ TEST(AlterConfigs, controller_does_not_validate_brokers_against_its_static_confi
     const ConfigContext context{.node_id = 1, .static_config = &cluster.static_config, .is_controller = is_controller};
     return incremental_alter_configs(request, context, *cluster.image).response.responses[0].error_code;
   };
-  EXPECT_EQ(error_of(false, "num.io.threads", "40"), ErrorCode::invalid_request) << "more than double";
+  EXPECT_EQ(error_of(false, "num.io.threads", "40"), ErrorCode::invalid_request)
+      << "the thread count would more than double";
   EXPECT_EQ(error_of(true, "num.io.threads", "40"), ErrorCode::none);
   EXPECT_EQ(error_of(true, "log.retention.ms", "0"), ErrorCode::invalid_request)
       << "invalid regardless of the static config";
@@ -295,7 +296,7 @@ TEST(AlterConfigs, append_and_subtract_change_lists) {
   EXPECT_EQ(cluster.image->find_configs(ResourceType::topic, "plain").at("cleanup.policy"), "compact");
 }
 
-TEST(AlterConfigs, the_legacy_request_replaces_everything) {
+TEST(AlterConfigs, legacy_alter_configs_replaces_all_overrides) {
   auto cluster = fresh_cluster();
   protocol::AlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();

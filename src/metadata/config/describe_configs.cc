@@ -28,7 +28,7 @@ struct DescribeQuery {
   const ConfigContext& context;
   const MetadataImage& image;
   const BrokerLayers& layers;
-  std::set<std::string_view> keys{};  // requested for the current resource; empty: all
+  std::set<std::string_view> keys{};  // the keys requested for the current resource; empty means all
 
   [[nodiscard]] bool is_requested(std::string_view key) const { return keys.empty() || keys.contains(key); }
 };
@@ -38,7 +38,7 @@ std::optional<std::string> string_or_null(const ConfigValue& value) {
   return format_config_value(value);
 }
 
-// Users see this next to the value, so it also says if the config has no effect in Moldau.
+// Admin tools show the documentation next to the value, so it also states when the config has no effect in Moldau.
 std::string documentation_of(const ConfigKey& key) {
   const bool has_effect = key.support == Support::effective;
   return fmt::format("{}{}", key.description, has_effect ? "" : " It has no effect on this node yet.");
@@ -79,8 +79,9 @@ std::vector<ConfigSynonymValue> override_synonyms(const BrokerLayers& layers, co
   return synonyms;
 }
 
-// Moldau's topic configs can be altered, but are reported as read-only because MirrorMaker 2 syncs all others: Apache
-// Kafka would reject them, and the mirror of a schedule topic would deliver its records again.
+// Moldau's topic configs can be altered, but are reported as read-only because MirrorMaker 2 syncs all writable
+// configs. If they were synced, an Apache Kafka target cluster would reject them, and on a Moldau target, the mirror of
+// a schedule topic would deliver its records a second time.
 bool is_reported_read_only(ConfigTable table, const ConfigKey& key) {
   return table == ConfigTable::topic && key.name.starts_with("moldau.");
 }
@@ -95,7 +96,7 @@ ConfigValue override_or_default(const ConfigKey& key, const ConfigMap& overrides
 void describe_overridable(const DescribeQuery& query, ConfigTable table, const ConfigMap& overrides,
                           ConfigSource override_source, Result& result) {
   for (const auto& key : config_keys(table)) {
-    if (!query.is_requested(key.name)) continue;  // tools request a few keys for thousands of topics
+    if (!query.is_requested(key.name)) continue;  // filter early: tools request a few keys for thousands of topics
     if (key.internal && !find_raw_value(overrides, key.name)) continue;
     auto value = string_or_null(override_or_default(key, overrides, query.layers));
     auto synonyms = override_synonyms(query.layers, key, overrides, value.value_or(""), override_source);
@@ -171,7 +172,7 @@ ApiError check_this_node(const DescribeQuery& query, const std::string& name, st
   return {};
 }
 
-// Retired configs stay visible so that operators can find and remove them.
+// Describes stored configs that Moldau no longer supports, so that operators can find and remove them.
 void describe_retired(const DescribeQuery& query, const ConfigMap& overrides, Result& result) {
   for (const std::string_view name : retired_topic_keys) {
     const std::string* text = find_raw_value(overrides, name);

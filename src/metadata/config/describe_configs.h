@@ -19,7 +19,7 @@ struct ConfigContext {
   int32_t node_id = 1;
   const ConfigMap* static_config = nullptr;  // LoadedConfig::static_config
   bool is_controller = false;                // may alter any node's configs, and skips checks against `static_config`
-  std::string_view log_level = "INFO";       // of "root", the only logger: TRACE, DEBUG, INFO, WARN, ERROR, FATAL
+  std::string_view log_level = "INFO";  // level of "root", the only logger: TRACE, DEBUG, INFO, WARN, ERROR or FATAL
 };
 
 // Returns the same errors as Kafka for an unknown topic, another broker's id, an empty name or an unknown resource

@@ -25,7 +25,7 @@ auto protocol_change_error(std::string_view name) {
 }
 
 // Whether clients would be directed to an address that the listener is no longer bound to. If the advertised address
-// differs from the bound one, there is a proxy or NAT in between, whose target we cannot check.
+// already differs from the bound address, there is a proxy or NAT in between, whose target cannot be checked.
 bool leaves_advertised_address(const ListenerEndpoint& advertised, const ListenerEndpoint& before,
                                const ListenerEndpoint& after) {
   const bool is_wildcard = after.host.empty() || after.host == "0.0.0.0" || after.host == "::";
@@ -63,7 +63,7 @@ result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const Netwo
   NetworkConfig next;
   std::vector<std::string> errors;
   read_listeners(effective, "localhost", next, errors);
-  // Truncate the message: it quotes the value, and may end up in the log and the health check.
+  // Truncate the error message, because it quotes the client-supplied value and may end up in the log and in /health.
   if (!errors.empty()) return fail(errors.front().substr(0, max_error_bytes));
   if (next.controller_protocol != initial.controller_protocol)
     return protocol_change_error(initial.controller_listener_name);

@@ -1,7 +1,7 @@
 // Validation rules for dynamic listener updates (KIP-226). Pure, thread-safe functions.
 //
-// As in Apache Kafka with KRaft, a broker advertises only the listeners that it registered at startup. These cannot be
-// removed, and controller listeners cannot be changed.
+// As in Apache Kafka with KRaft, a broker advertises only the listeners that it registered at startup. Advertised
+// listeners cannot be removed, and controller listeners cannot be changed.
 #pragma once
 
 #include <string>

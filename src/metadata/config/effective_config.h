@@ -1,7 +1,7 @@
 // EffectiveConfig: a node's configuration with the dynamic settings applied. Plain data.
 //
-// Code that supports dynamic reconfiguration takes this type, to which the static ConfigMap does not implicitly
-// convert. tools/check_config_readers.py relies on that.
+// Code that supports dynamic reconfiguration takes this type. A ConfigMap does not implicitly convert to it, so the
+// static config cannot be passed by mistake. tools/check_config_readers.py relies on this distinction.
 #pragma once
 
 #include <utility>

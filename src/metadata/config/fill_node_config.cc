@@ -36,7 +36,7 @@ void fill_network(const Reader& read, NetworkConfig& network, std::vector<std::s
   read("connections.max.idle.ms", network.connections_max_idle_ms);
   read("request.timeout.ms", network.request_timeout_ms);
   read("max.request.partition.size.limit", network.max_request_partition_size_limit);
-  // Kafka accepts any number here, and fails later when it binds the socket.
+  // Validate the buffer sizes now. Kafka accepts any number here, and fails only later, when it binds the socket.
   for (const std::string_view key : {"socket.send.buffer.bytes", "socket.receive.buffer.bytes"})
     if (const int64_t size_bytes = node_integer(read.props, key); size_bytes < 1 && size_bytes != -1)
       errors.push_back(

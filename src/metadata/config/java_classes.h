@@ -1,6 +1,6 @@
-// Configs whose values are Java class names. Moldau implements the behavior of some of Kafka's built-in classes, and
-// must not silently ignore any others: a policy or callback handler may be a cluster's only protection. The table is in
-// schema/configs/classes. Pure, thread-safe functions.
+// Validates configs whose values are Java class names. Moldau implements the behavior of some of Kafka's built-in
+// classes, and rejects all other classes. Ignoring them would be unsafe, because a policy or callback handler may be a
+// cluster's only protection. The table is in schema/configs/classes. Pure, thread-safe functions.
 #pragma once
 
 #include <span>

@@ -16,7 +16,7 @@ namespace {
 
 using ProtocolMap = std::map<std::string, SecurityProtocol, std::less<>>;
 
-// NAME:PROTOCOL,...
+// Parses listener.security.protocol.map, which has the form NAME:PROTOCOL,...
 ProtocolMap read_protocol_map(const ConfigMap& props, const std::vector<std::string>& controller_names,
                               const std::vector<std::string>& listeners, std::vector<std::string>& errors) {
   constexpr std::string_view key = "listener.security.protocol.map";
@@ -119,7 +119,8 @@ void read_inter_broker_name(const ConfigMap& props, NetworkConfig& network, std:
         network.inter_broker_listener_name, fmt::join(names_of(network.advertised_listeners), ", ")));
 }
 
-// A broker-only node has no controller listener, but needs its name to connect to the controllers.
+// A broker-only node must not bind a controller listener, but needs the controller listener's name to connect to the
+// controllers.
 void check_broker_only_listeners(const std::vector<std::string>& controller_names,
                                  const std::vector<ListenerEndpoint>& bound, std::vector<std::string>& errors) {
   if (controller_names.empty()) {

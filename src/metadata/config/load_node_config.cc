@@ -30,7 +30,7 @@ namespace {
 
 struct RawConfig {
   std::string text;
-  std::string origin;  // "server.properties:12", "--override"; empty: built in
+  std::string origin;  // "server.properties:12" or "--override"; empty for built-in values
 };
 using RawConfigMap = std::map<std::string, RawConfig, std::less<>>;
 
@@ -125,7 +125,8 @@ bool uses_anywhere(const NetworkConfig& network, bool (*uses)(SecurityProtocol))
          std::ranges::any_of(network.controller_listeners, listener_uses);
 }
 
-// Such configs are usually left over from another environment or a template.
+// Warns about TLS or SASL configs that no listener uses. They are usually left over from another environment or a
+// template.
 void warn_about_unused_security(const RawConfigMap& props, const ConfigMap& values, const NetworkConfig& network,
                                 std::vector<std::string>& warnings) {
   const bool has_tls = uses_anywhere(network, uses_tls);

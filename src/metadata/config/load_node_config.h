@@ -15,7 +15,7 @@
 namespace moldau::metadata {
 
 struct ConfigInput {
-  std::optional<std::string> file_name;  // for messages; nullopt: use default_server_properties
+  std::optional<std::string> file_name;  // shown in messages; if unset, default_server_properties is loaded
   std::string_view file_bytes;
   std::vector<std::string> overrides;   // KEY=VALUE; they override the file, and the last one wins
   bool strict = false;                  // an unknown key is an error instead of a warning

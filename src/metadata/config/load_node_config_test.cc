@@ -95,12 +95,13 @@ TEST(LoadNodeConfig, accepts_kafka_combined_mode_sample_config) {
   EXPECT_EQ(loaded->node.network.advertised_listeners.size(), 1U);
 }
 
-TEST(LoadNodeConfig, an_override_wins_over_the_file) {
+TEST(LoadNodeConfig, override_takes_precedence_over_file) {
   EXPECT_EQ(load("num.partitions=2\n", {"num.partitions=3", "num.partitions = 4"})->node.topics.num_partitions, 4);
   EXPECT_THAT(errors_of(load("", {"num.partitions"})), HasSubstr("KEY=VALUE"));
 }
 
-// Kafka's default of 3 is for clusters: with one broker no group could ever commit.
+// With Kafka's default replication factor of 3, a single broker cannot create __consumer_offsets, so no group could
+// commit offsets.
 TEST(LoadNodeConfig, warns_about_unsatisfiable_internal_topic_replication_factor) {
   EXPECT_THAT(warnings_of(load("")), HasSubstr("set offsets.topic.replication.factor=1"));
   EXPECT_THAT(warnings_of(load("")), HasSubstr("set share.coordinator.state.topic.replication.factor=1"));
@@ -158,8 +159,8 @@ TEST(LoadNodeConfig, built_in_java_classes_work) {
     EXPECT_TRUE(check_java_classes(key.name, key.default_value.value_or(""))) << key.name;
 }
 
-// Such configs are often left over from another environment or a template. Apache Kafka accepts them because they are
-// unused.
+// Unused security configs are often left over from another environment or a template. Apache Kafka accepts them, so
+// they must not be errors.
 TEST(LoadNodeConfig, warns_about_unused_security_configs) {
   for (const std::string_view line :
        {"ssl.keystore.location=/k\n", "ssl.client.auth=required\n", "sasl.enabled.mechanisms=PLAIN\n",
@@ -307,7 +308,7 @@ TEST(LoadNodeConfig, enforces_cross_key_constraints) {
   EXPECT_THAT(errors_for("max.connections.per.ip=0\nmax.connections.per.ip.overrides=127.0.0.1:5\n"), "none");
 }
 
-TEST(LoadNodeConfig, the_finer_unit_wins) {
+TEST(LoadNodeConfig, synonym_with_finer_time_unit_takes_precedence) {
   EXPECT_EQ(load("log.retention.hours=1\nlog.retention.minutes=2\n")->node.topic_defaults.retention_ms, 120000);
   EXPECT_EQ(load("log.retention.hours=1\nlog.retention.ms=7\n")->node.topic_defaults.retention_ms, 7);
   EXPECT_EQ(load("log.retention.hours=-5\n")->node.topic_defaults.retention_ms, -1);
@@ -340,7 +341,7 @@ TEST(TopicConfig, valid_overrides_replace_broker_defaults_and_invalid_ones_are_i
   EXPECT_TRUE(config.cleanup_compact);
   EXPECT_FALSE(config.cleanup_delete);
   EXPECT_EQ(config.compression_type, protocol::Codec::lz4);
-  EXPECT_EQ(config.segment_bytes, 1073741824) << "7 is below the limit";
+  EXPECT_EQ(config.segment_bytes, 1073741824) << "7 is below the minimum for segment.bytes";
   EXPECT_EQ(config.effective_segment_bytes(), 100);
 }
 

@@ -26,7 +26,7 @@ namespace moldau::metadata {
 struct ListenerEndpoint {
   std::string name;   // upper case
   std::string host;   // empty: all interfaces; never empty when advertised
-  uint16_t port = 0;  // 0: any free port (bound), or the port that was bound (advertised)
+  uint16_t port = 0;  // 0 binds any free port; in an advertised listener, 0 means the bound port
   SecurityProtocol protocol = SecurityProtocol::plaintext;
   friend bool operator==(const ListenerEndpoint&, const ListenerEndpoint&) = default;
 };
@@ -132,7 +132,7 @@ struct GroupsConfig {
   int64_t offsets_retention_ms = 604800000;  // offsets.retention.minutes
   int64_t offsets_retention_check_interval_ms = 600000;
   int32_t offsets_topic_num_partitions = 50;
-  int16_t offsets_topic_replication_factor = 1;  // defaults to 1 without a config file, and to Kafka's 3 with one
+  int16_t offsets_topic_replication_factor = 1;  // defaults to 3, as in Kafka, or to 1 if there is no config file
   int32_t offsets_topic_segment_bytes = 104857600;
 };
 
@@ -140,8 +140,8 @@ struct TransactionsConfig {
   int32_t transaction_max_timeout_ms = 900000;
   int32_t transactional_id_expiration_ms = 604800000;
   int32_t transaction_state_log_num_partitions = 50;
-  int16_t transaction_state_log_replication_factor = 1;  // see offsets_topic_replication_factor
-  int32_t transaction_state_log_min_isr = 1;             // see offsets_topic_replication_factor
+  int16_t transaction_state_log_replication_factor = 1;  // defaults to 3, or to 1 if there is no config file
+  int32_t transaction_state_log_min_isr = 1;             // defaults to 2, or to 1 if there is no config file
   int32_t transaction_state_log_segment_bytes = 104857600;
   int32_t transaction_abort_timed_out_cleanup_interval_ms = 10000;
   int32_t transaction_remove_expired_cleanup_interval_ms = 3600000;
@@ -157,7 +157,7 @@ struct MoldauConfig {
   int32_t connections_max = 20'000;
   std::optional<int64_t> memory_limit_bytes;    // nullopt: the cgroup limit or physical memory
   std::optional<int64_t> request_memory_bytes;  // nullopt: a fraction of the memory limit
-  int64_t request_receive_timeout_ms = 30'000;  // 0: none
+  int64_t request_receive_timeout_ms = 30'000;  // 0 disables the timeout
 };
 
 struct NodeConfig {
@@ -168,7 +168,7 @@ struct NodeConfig {
   [[nodiscard]] bool is_in_cluster() const {
     return !is_controller || quorum.voters.size() > 1 || !quorum.other_bootstrap_servers.empty();
   }
-  // Whether other nodes may join it later.
+  // Whether this node is in a cluster, or has a controller listener through which other nodes may join it later.
   [[nodiscard]] bool may_have_peers() const { return is_in_cluster() || !network.controller_listeners.empty(); }
   std::optional<std::string> rack;  // broker.rack
   NetworkConfig network;

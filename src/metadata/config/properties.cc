@@ -30,7 +30,7 @@ class LogicalLines {
         }
       }
       const bool continues = append_natural_line(line);
-      if (continues && at_end() && !is_line_end(bytes_.back())) return true;  // even if nothing but "\\" was left
+      if (continues && at_end() && !is_line_end(bytes_.back())) return true;  // the input ends with a backslash
       if (!continues && !line.empty()) return true;
     }
   }

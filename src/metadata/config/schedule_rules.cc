@@ -47,7 +47,9 @@ ApiError check_current_replicas(const MetadataImage& image, std::string_view nam
   return {};
 }
 
-// docs/internals/schedules.md, "Beside Apache Kafka"
+// Adds the configs that every schedule topic needs. They mark the topic with configs that Apache Kafka preserves, and
+// by default keep retention from deleting pending records. See docs/internals/schedules.md, "Mixed clusters with Apache
+// Kafka".
 void add_implied_settings(ConfigMap& overrides) {
   overrides["message.timestamp.type"] = "LogAppendTime";
   overrides["cleanup.policy"] = "delete";
@@ -89,14 +91,16 @@ ApiError ScheduleRules::validate_and_complete(const std::string& topic, size_t p
   const TopicConfig before = topic_config(defaults_, overrides_of(topic));
   const TopicConfig after = topic_config(defaults_, overrides);
   const bool was_schedule = is_schedule_topic(overrides_of(topic));
-  // A paused topic's pending records become subject to retention only once its marker is removed.
+  // A topic whose target is removed remains a paused schedule topic for as long as it keeps the marker value of
+  // max.compaction.lag.ms. Its pending records become subject to retention only once that marker is removed.
   const bool keeps_mark = was_schedule && after.max_compaction_lag_ms == schedule_topic_mark;
   if (!keeps_mark && !is_schedule_topic(overrides)) return check_ordinary_topic(overrides);
 
   if (protocol::is_internal_topic(topic))
     return invalid_config(fmt::format("The internal topic {} cannot be a schedule topic.", topic));
   if (auto error = check_schedule_settings(overrides); !error.is_none()) return error;
-  // Check only what changed, so that later changes to the target or the brokers do not block unrelated updates.
+  // Validate only what this request changes; otherwise, a change to the target topic or to the brokers could block
+  // unrelated config updates.
   const bool has_new_target = !after.schedule.target.empty() && after.schedule.target != before.schedule.target;
   if (has_new_target)
     if (auto error = check_target(topic, partitions, after.schedule.target); !error.is_none()) return error;

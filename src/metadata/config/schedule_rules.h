@@ -16,8 +16,9 @@ namespace moldau::metadata {
 inline constexpr std::string_view schedule_target_key = "moldau.schedule.target";
 inline constexpr std::string_view schedule_group_key = "moldau.schedule.group";
 
-// Moldau's brokers register with this feature, which is never finalized. Apache Kafka's controllers accept an unknown
-// feature whose range includes 0, and keep it in the registration.
+// Moldau brokers list this feature in their registration to show that they support schedule topics. It is never
+// finalized. Apache Kafka's controllers accept an unknown feature whose range includes 0, and keep it in the
+// registration.
 inline constexpr std::string_view schedules_feature = "moldau.schedules";
 
 [[nodiscard]] bool supports_schedules(const Broker& broker);
@@ -26,12 +27,13 @@ inline constexpr std::string_view schedules_feature = "moldau.schedules";
 [[nodiscard]] std::optional<std::string> schedule_placement_error(const MetadataImage& image,
                                                                   const std::vector<int32_t>& brokers);
 
-// Based only on the topic's overrides. A paused schedule topic also counts; its target is empty.
+// These functions consider only the topic's overrides, not broker defaults. A paused schedule topic (one whose target
+// was removed) still counts as a schedule topic, with an empty target.
 [[nodiscard]] bool is_schedule_topic(const ConfigMap& overrides);
 [[nodiscard]] std::string_view schedule_target(const ConfigMap& overrides);
 
-// The configs that a topic retains if AlterConfigs omits them, because tools do not send back configs that are
-// described as read-only.
+// Returns the configs that a topic retains if a legacy AlterConfigs request omits them. Tools do not send back configs
+// that DescribeConfigs reports as read-only, so these configs would otherwise be deleted by accident.
 [[nodiscard]] ConfigMap settings_kept_if_omitted(const ConfigMap& overrides);
 
 // Validates the topics of one request, treating previously accepted topics as if they were already in the image.

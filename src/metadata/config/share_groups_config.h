@@ -17,8 +17,8 @@ struct ShareGroupsConfig {
   int32_t max_size = 200;
   int32_t max_share_sessions = 2'000;
   int32_t state_topic_num_partitions = 50;
-  int16_t state_topic_replication_factor = 1;  // see offsets_topic_replication_factor
-  int32_t state_topic_min_isr = 1;             // see offsets_topic_replication_factor
+  int16_t state_topic_replication_factor = 1;  // defaults to 3, or to 1 if there is no config file
+  int32_t state_topic_min_isr = 1;             // defaults to 2, or to 1 if there is no config file
   int32_t state_topic_segment_bytes = 104'857'600;
   int32_t updates_per_snapshot = 500;  // share.coordinator.snapshot.update.records.per.snapshot
   int32_t write_timeout_ms = 5'000;    // share.coordinator.write.timeout.ms

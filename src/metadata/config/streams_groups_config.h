@@ -13,7 +13,7 @@ namespace moldau::metadata {
 struct StreamsGroupsConfig {
   static constexpr int32_t no_limit = std::numeric_limits<int32_t>::max();
 
-  bool is_enabled = true;  // group.coordinator.rebalance.protocols
+  bool is_enabled = true;  // group.coordinator.rebalance.protocols contains `streams`
   LimitedSetting session_timeout_ms{45'000, 45'000, 60'000};
   LimitedSetting heartbeat_interval_ms{5'000, 5'000, 15'000};
   LimitedSetting assignment_interval_ms{1'000, 0, 15'000};

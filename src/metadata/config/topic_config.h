@@ -14,12 +14,12 @@
 
 namespace moldau::metadata {
 
-// moldau.schedule.*: docs/delivery-times.md.
+// The moldau.schedule.* configs of a schedule topic; see docs/delivery-times.md.
 struct ScheduleConfig {
-  std::string target;  // empty: none
+  std::string target;  // the topic that receives due records; empty if unset
   int64_t delay_ms = 0;
   int32_t priorities = 1;
-  std::string group;  // empty: none
+  std::string group;  // the group whose offset commits pace delivery; empty if unset
   int32_t max_ahead_records = 500;
   int64_t retention_ms = 604800000;  // -1: no limit
   friend bool operator==(const ScheduleConfig&, const ScheduleConfig&) = default;
@@ -32,7 +32,7 @@ inline constexpr int64_t schedule_topic_mark = INT64_MAX - 1;
 using protocol::TimestampType;
 
 struct TopicConfig {
-  bool cleanup_delete = true;  // cleanup.policy; neither: infinite retention
+  bool cleanup_delete = true;  // cleanup.policy; if both flags are false, retention is infinite
   bool cleanup_compact = false;
   std::optional<protocol::Codec> compression_type;  // null for `producer`: keep the producer's codec
   int32_t compression_gzip_level = -1;
@@ -71,12 +71,13 @@ struct TopicConfig {
   std::vector<std::string> leader_replication_throttled_replicas;
   std::vector<std::string> follower_replication_throttled_replicas;
 
-  // True even if its target config has been removed.
+  // Whether this is a schedule topic. Remains true if moldau.schedule.target is removed but the marker configs are
+  // kept.
   [[nodiscard]] bool is_schedule() const {
     return !schedule.target.empty() || (max_compaction_lag_ms == schedule_topic_mark &&
                                         message_timestamp_type == protocol::TimestampType::log_append_time);
   }
-  // internal.segment.bytes, or segment.bytes.
+  // Returns internal.segment.bytes if it is set; otherwise segment.bytes.
   [[nodiscard]] int32_t effective_segment_bytes() const { return internal_segment_bytes.value_or(segment_bytes); }
 
   friend bool operator==(const TopicConfig&, const TopicConfig&) = default;

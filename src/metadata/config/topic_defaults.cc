@@ -32,7 +32,7 @@ struct Field {
   Setter set;
 };
 
-void ignore(TopicConfig&, const ConfigValue&) {}  // has no TopicConfig field
+void ignore(TopicConfig&, const ConfigValue&) {}  // for configs that have no TopicConfig field
 
 // The setter for each topic config, in table order.
 constexpr Field fields[] = {
