@@ -1,4 +1,5 @@
-// The table of APIs, generated from schema/apis.table and the messages: supported versions and header versions.
+// The supported message versions and header versions of each API, generated from schema/apis.table and the message
+// schemas.
 #pragma once
 
 #include <span>
@@ -13,24 +14,24 @@ struct ApiInfo {
   ApiKey key;
   std::string_view name;             // Produce, ListOffsets, ...
   VersionRange broker_versions;      // advertised by a broker's listener; empty if brokers do not support the API
-  VersionRange controller_versions;  // the same for a controller's listener
+  VersionRange controller_versions;  // advertised by a controller's listener; empty if unsupported
   VersionRange message_versions;     // versions that can be decoded, including unstable ones
   int16_t first_flexible_version;
   bool is_forwarded;       // brokers forward the request to the controller
   bool is_cluster_action;  // requires CLUSTER_ACTION on the cluster
 
-  // 2 for flexible versions, else 1.
+  // The request header version: 2 for flexible API versions (KIP-482), otherwise 1.
   [[nodiscard]] int16_t request_header_version(int16_t version) const {
     return version >= first_flexible_version ? 2 : 1;
   }
-  // 1 for flexible versions, else 0. ApiVersions always uses 0, because the client does not know our versions yet
-  // (KIP-511).
+  // The response header version: 1 for flexible API versions, otherwise 0. ApiVersions always uses 0, because the
+  // client must parse that response before it knows which versions the broker supports (KIP-511).
   [[nodiscard]] int16_t response_header_version(int16_t version) const {
     return version >= first_flexible_version && key != ApiKey::api_versions ? 1 : 0;
   }
 };
 
-// Sorted by key.
+// Returns all APIs, sorted by API key.
 [[nodiscard]] std::span<const ApiInfo> api_table();
 // Null if Kafka 4 has no API with this key.
 [[nodiscard]] const ApiInfo* find_api(int16_t key);

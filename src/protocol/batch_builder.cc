@@ -27,7 +27,8 @@ void BatchBuilder::copy(const Record& record) {
   const int64_t timestamp_ms = record.timestamp_ms;
   MOLDAU_ASSERT_MSG(offset > last_offset_, "offsets in a batch must increase");
   if (count_ == 0) base_timestamp_ms_ = options_.delete_horizon_ms.value_or(timestamp_ms);
-  // The delta may overflow; readers overflow in the same way and get the timestamp back.
+  // The timestamp delta may wrap around. Readers add it with the same wraparound, which restores the original
+  // timestamp.
   const auto timestamp_delta =
       static_cast<int64_t>(static_cast<uint64_t>(timestamp_ms) - static_cast<uint64_t>(base_timestamp_ms_));
   write_record(records_, timestamp_delta, static_cast<int32_t>(offset - options_.base_offset), record.key, record.value,

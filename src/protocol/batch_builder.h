@@ -36,7 +36,7 @@ class BatchBuilder {
   // Appends a record at the next offset.
   void append(int64_t timestamp_ms, std::optional<ByteView> key, std::optional<ByteView> value,
               std::span<const RecordHeader> headers = {});
-  // Offsets must increase; gaps, such as those left by compaction, are allowed.
+  // Appends a record at `offset`. Offsets must increase; gaps, such as those left by compaction, are allowed.
   void append_at(Offset offset, int64_t timestamp_ms, std::optional<ByteView> key, std::optional<ByteView> value,
                  std::span<const RecordHeader> headers = {});
 
@@ -52,7 +52,7 @@ class BatchBuilder {
 
  private:
   BatchOptions options_;
-  Writer records_;  // uncompressed, after space for the header
+  Writer records_;  // space for the batch header, then the uncompressed records
   Offset last_offset_;
   int64_t base_timestamp_ms_ = no_timestamp_ms;
   int64_t max_timestamp_ms_ = no_timestamp_ms;

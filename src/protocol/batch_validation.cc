@@ -14,7 +14,8 @@ namespace moldau::protocol {
 
 namespace {
 
-// Limits for validate_small_batch, measured with batch_validation_bench.cc: usually 0.3 ms, at most 2 ms.
+// Size limits for validate_small_batch. At these sizes, validation usually takes 0.3 ms and at most 2 ms, as measured
+// with batch_validation_bench.cc.
 constexpr size_t small_plain_bytes = 1024 * 1024;
 constexpr size_t small_compressed_bytes = 64 * 1024;
 constexpr size_t small_decompressed_bytes = 256 * 1024;
@@ -78,7 +79,7 @@ struct Append {
   int64_t clock_ms;
 };
 
-// How to process the records, according to the header.
+// How to process a batch's records, as determined by the batch header and the topic's compression.type.
 struct Plan {
   Codec codec = Codec::none;
   Codec target_codec = Codec::none;
@@ -138,8 +139,8 @@ BatchBuilder builder_for(ByteView batch, const Plan& plan, const Append& append,
                        .is_control = header.is_control()});
 }
 
-// Sets `is_within_bound` (if not null) to false when the records exceed `decompressed_bound_bytes`. The result is then
-// meaningless.
+// Validates the records and, if the plan requires it, recompresses them. If the decompressed records exceed
+// `decompressed_limit_bytes`, fails with MESSAGE_TOO_LARGE and sets `*is_within_limit` (if not null) to false.
 result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, const Plan& plan, const Append& append,
                                                         const ValidationSettings& settings,
                                                         size_t decompressed_bound_bytes, bool* is_within_bound) {
@@ -150,7 +151,7 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
   if (is_buffered)
     decompressed_bound_bytes =
         std::min(decompressed_bound_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));
-  // Uncompressed records beyond max.message.bytes will be rejected anyway, so do not copy more.
+  // An uncompressed batch larger than max.message.bytes will be rejected anyway, so stop copying records at that size.
   const size_t max_copied_bytes =
       plan.target_codec == Codec::none ? static_cast<size_t>(std::max(settings.max_message_bytes, 0)) : SIZE_MAX;
   if (plan.is_rewritten) builder.emplace(builder_for(batch, plan, append, settings));
@@ -215,7 +216,8 @@ std::optional<result<ValidatedBatch, BatchRejection>> validate_small_batch(Mutab
                                          : small_plain_bytes))
     return std::nullopt;
   const size_t bound_bytes = plan->is_rewritten ? small_rewritten_bytes : small_decompressed_bytes;
-  // Check the declared size first: hitting the limit instead would decompress most of the batch twice.
+  // Check the frame's declared content size first. Discovering the excess size during decompression would decompress
+  // most of the batch twice: here and again in validate_batch.
   if (plan->codec == Codec::zstd && declared_zstd_bytes(batch.subspan(record_batch_header_bytes)) > bound_bytes)
     return std::nullopt;
   bool is_small = true;
@@ -229,7 +231,8 @@ result<ValidatedBatch, BatchRejection> validate_batch(MutableByteView batch, App
                                                       LeaderEpoch epoch, int64_t clock_ms) {
   const Append append{origin, first_offset, epoch, clock_ms};
   MOLDAU_TRY(const Plan plan, check_header(batch, append, settings));
-  // A node with little memory has few compute threads, so one batch must not occupy a thread for long.
+  // Bound the decompression work too. A node with little memory has few compute threads, so one batch must not occupy a
+  // thread for long.
   return validate_records(batch, plan, append, settings,
                           std::min(decompressed_max_bytes, 16 * settings.batch_memory_bytes), nullptr);
 }

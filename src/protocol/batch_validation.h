@@ -1,9 +1,9 @@
-// The leader's checks on a produced batch, and the header fields that it sets before the append. A pure function of the
-// bytes, the topic's configuration and the clock. Storage checks whatever depends on the log's state (sequences,
-// epochs, transaction verification).
+// Validates a produced batch on the partition leader, and sets the header fields that the leader assigns before the
+// append. The result depends only on the batch, the topic config and the clock. The storage layer performs the checks
+// that depend on log state (sequence numbers, producer epochs, transaction verification).
 //
-// Gives the same error codes as Kafka (LogValidator and ProduceRequest of 4.4), except where Kafka returns
-// UNKNOWN_SERVER_ERROR by accident. There it returns the proper code; see docs/internals/record-batch.md.
+// The error codes match Kafka's (LogValidator and ProduceRequest in 4.4), except where Kafka unintentionally returns
+// UNKNOWN_SERVER_ERROR. In those cases Moldau returns a specific error code; see docs/internals/record-batch.md.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@ struct RecordError {
 
 struct BatchRejection {
   ErrorCode code = ErrorCode::none;
-  std::string message;  // names the limit and the setting that defines it
+  std::string message;  // if a limit was exceeded, includes the limit and its config key
   std::vector<RecordError> record_errors;
 };
 
@@ -43,14 +43,14 @@ enum class AppendOrigin : uint8_t {
   client,       // must have base offset 0, a consistent record count, and no control records
   coordinator,  // a coordinator of this node: no sequence checks
   raft_leader,  // the metadata log: offsets and epochs are already set
-  replication,  // a follower or recovery: accepts every batch, so batch_validation never sees it
+  replication,  // follower replication or log recovery: these batches bypass validation
 };
 
 struct ValidationSettings {
   int32_t max_message_bytes = 1048588;
   int32_t max_decompressed_message_bytes = 2147483639;  // per record in a compressed batch
-  // Limits the codec's buffer, and the decompressed size of a batch that is recompressed now or compacted later. See
-  // MemoryPlan.
+  // The memory limit for processing one batch. It bounds the codec's buffer, and the decompressed size of a batch that
+  // is recompressed now or compacted later. See MemoryPlan.
   size_t batch_memory_bytes = 256 << 20;
   TimestampType timestamp_type = TimestampType::create_time;
   int64_t timestamp_before_max_ms = std::numeric_limits<int64_t>::max();
@@ -61,24 +61,26 @@ struct ValidationSettings {
 };
 
 struct ValidatedBatch {
-  RecordBatchHeader header;  // after all changes
+  RecordBatchHeader header;  // with the assigned offset, leader epoch and timestamps
   // The batch after conversion to the topic's codec. If set, do not use the original bytes.
   std::optional<Bytes> rewritten;
 };
 
-// Checks a partition's records in a Produce request: exactly one v2 batch, with a codec that the request version
-// allows. Returns that batch and ignores a truncated one after it, as Kafka does.
+// Checks that a partition's records in a Produce request are exactly one v2 batch, with a codec that the request
+// version allows, and returns that batch. As in Kafka, a truncated second batch is ignored.
 [[nodiscard]] result<ByteView, BatchRejection> single_produced_batch(ByteView records, int16_t produce_version);
 
-// Validates one complete v2 batch and prepares it for the log, in place: sets its base offset to `first_offset`, its
-// leader epoch and its timestamps. `clock_ms` is the time of the append.
+// Validates one complete v2 batch and prepares it for the log in place, by setting its base offset (to `first_offset`),
+// leader epoch and timestamps. `now_ms` is the wall clock time of the append. Fails with CORRUPT_MESSAGE,
+// INVALID_RECORD, INVALID_TIMESTAMP or MESSAGE_TOO_LARGE.
 [[nodiscard]] result<ValidatedBatch, BatchRejection> validate_batch(MutableByteView batch, AppendOrigin origin,
                                                                     const ValidationSettings& settings,
                                                                     Offset first_offset, LeaderEpoch epoch,
                                                                     int64_t clock_ms);
 
-// Like validate_batch, for batches that take a fraction of a millisecond. Returns null, with the batch unchanged, if it
-// may take longer (much data to compress or decompress); then call validate_batch off the shard.
+// Like validate_batch, but only for batches that can be validated in a fraction of a millisecond. Returns null, leaving
+// the batch unchanged, if there is too much data to scan, compress or decompress. The caller must then run
+// validate_batch on a worker thread, so that the shard does not stall.
 [[nodiscard]] std::optional<result<ValidatedBatch, BatchRejection>> validate_small_batch(
     MutableByteView batch, AppendOrigin origin, const ValidationSettings& settings, Offset first_offset,
     LeaderEpoch epoch, int64_t clock_ms);

@@ -1,4 +1,5 @@
-// Measures how long validation occupies a shard, by codec and size. The limits of validate_small_batch come from here.
+// Measures how long batch validation occupies a shard, by codec and size. The size limits of validate_small_batch are
+// based on these results.
 //
 // ninja -C build/release protocol_bench && build/release/src/protocol_bench
 #include <benchmark/benchmark.h>
@@ -11,7 +12,7 @@ namespace {
 
 constexpr int64_t clock_ms = 1'750'000'000'000;
 
-// Values that compress to about a quarter, like text logs.
+// Builds a batch whose values compress to about a quarter of their size, like text logs.
 Bytes batch_of(Codec codec, size_t uncompressed_bytes, size_t value_bytes) {
   BatchBuilder builder({.codec = codec});
   uint64_t random = 1;

@@ -1,4 +1,4 @@
-// Validation with topic settings other than the defaults, which the golden vectors cover.
+// Tests batch validation with non-default topic configs. The golden vectors cover the defaults.
 #include "protocol/batch_validation.h"
 
 #include <gmock/gmock.h>
@@ -52,7 +52,7 @@ TEST(BatchValidation, limits_record_size_in_compressed_batch) {
       BatchBuilder builder({.codec = codec});
       builder.append(0, std::nullopt, Bytes(1000), {});
       const Bytes original = builder.finish();
-      constexpr int32_t record_bytes = 1007;  // attributes, deltas, and the lengths of key, value and headers
+      constexpr int32_t record_bytes = 1007;  // the value plus attributes, deltas and length prefixes
       ValidationSettings settings{.max_decompressed_message_bytes = record_bytes, .codec = target_codec};
       Bytes batch = original;
       EXPECT_TRUE(check(batch, settings)) << codec_name(codec);
@@ -132,7 +132,7 @@ TEST(BatchValidation, converts_the_batch_to_the_topics_codec) {
     }
 }
 
-TEST(BatchValidation, a_converted_batch_must_not_exceed_the_limit) {
+TEST(BatchValidation, recompressed_batch_must_not_exceed_max_message_bytes) {
   BatchBuilder builder({.codec = Codec::zstd});
   const Bytes value(100'000, std::byte{'v'});
   builder.append(clock_ms, std::nullopt, value);
@@ -142,7 +142,8 @@ TEST(BatchValidation, a_converted_batch_must_not_exceed_the_limit) {
   EXPECT_EQ(rejected.error().code, ErrorCode::message_too_large);
 }
 
-// One megabyte can decompress to a gigabyte. Recompression needs all of it in memory, so there is a limit.
+// A one-megabyte batch can decompress to a gigabyte. Recompression holds all decompressed records in memory, so their
+// size is limited.
 TEST(BatchValidation, a_decompression_bomb_is_not_recompressed) {
   const std::string zeros(9 << 20, '\0');
   const ValidationSettings settings{.max_message_bytes = 8 << 20, .batch_memory_bytes = 64 << 20};

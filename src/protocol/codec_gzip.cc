@@ -1,5 +1,5 @@
-// gzip (RFC 1952), with zlib. Like Java's GZIPInputStream, it accepts several consecutive members and ignores trailing
-// bytes that do not start another one.
+// The gzip codec (RFC 1952), implemented with zlib. Like Java's GZIPInputStream, the decompressor accepts concatenated
+// gzip members and ignores trailing bytes that do not start another member.
 #include <zlib.h>
 
 #include <algorithm>
@@ -24,7 +24,7 @@ struct Inflater {
   ~Inflater() { inflateEnd(&stream); }
   Inflater(const Inflater&) = delete;
   Inflater& operator=(const Inflater&) = delete;
-  static bool should_retain() { return true; }  // it never exceeds 40 KiB
+  static bool should_retain() { return true; }  // the inflate state never exceeds 40 KiB
 
   z_stream stream{};
 };
@@ -35,7 +35,7 @@ class Deflater {
   ~Deflater() { deflateEnd(&stream_); }
   Deflater(const Deflater&) = delete;
   Deflater& operator=(const Deflater&) = delete;
-  static bool should_retain() { return true; }  // about 260 KiB at every level
+  static bool should_retain() { return true; }  // the deflate state is about 260 KiB at every level
 
   z_stream& begin(int level) {
     if (level_ == level) {

@@ -45,7 +45,8 @@ const char* lz4_header_error(ByteView frame) {
   return nullptr;
 }
 
-// Returns null if the version, a reserved bit, the block size code or the header checksum is invalid.
+// Returns the maximum block size declared in the frame header, or null if the version, a reserved bit, the block size
+// code or the header checksum is invalid.
 std::optional<size_t> declared_block_bytes(ByteView frame) {
   const size_t checksum_offset = header_bytes(frame) - 1;
   const auto checksum =
@@ -101,7 +102,8 @@ class Lz4 : public Decompressor {
     return nullptr;
   }
 
-  // A block does not store its decompressed size. The ratio is at most 255, and usually far lower.
+  // An LZ4 block does not store its decompressed size, so the output buffer is sized from the maximum compression ratio
+  // of 255. The actual ratio is usually far lower, so try a buffer small enough to be reused first.
   const char* decompress_block(ByteView block, MutableByteView to) {
     const size_t max_bytes = std::min(max_block_bytes_, 255 * block.size());
     const bool may_fit_recycled = max_bytes > max_recycled_bytes && block.size() < max_recycled_bytes / 2;

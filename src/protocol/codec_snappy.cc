@@ -15,7 +15,7 @@ constexpr std::array<unsigned char, 8> magic = {0x82, 'S', 'N', 'A', 'P', 'P', '
 constexpr size_t stream_header_bytes = 16;
 constexpr int32_t max_chunk_bytes = 512 << 20;
 constexpr size_t block_bytes = 32 * 1024;  // uncompressed data per chunk that we write
-// An upper bound for Snappy's compression ratio: no element of n bytes expands to more than this many times n.
+// An upper bound on Snappy's compression ratio, used to reject an impossible declared size before allocating memory.
 constexpr size_t max_snappy_ratio = 22;
 
 bool begins_stream(ByteView bytes) {

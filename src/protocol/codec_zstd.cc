@@ -1,8 +1,10 @@
-// zstd. Accepts several consecutive frames, including skippable ones; any other data after a frame is an error.
+// The zstd codec. The decompressor accepts concatenated frames, including skippable frames; any other data after a
+// frame is an error.
 //
-// The library's streaming decoder allocates the window that a frame declares, and when it is reused, its behavior
-// depends on the window sizes of earlier frames. So ZstdFrame is a fast path for typical client data, with a recycled
-// context and buffer. Everything else falls back to a fresh ZstdStream, which has the final say on errors.
+// libzstd's streaming decoder allocates the full window that a frame declares, and a reused decoder's behavior depends
+// on the window sizes of earlier frames. ZstdFrameDecoder is therefore a fast path for typical client data, with a
+// reused context and buffer. All other data falls back to a new ZstdStreamDecoder, which alone decides whether the data
+// is invalid.
 #define ZSTD_STATIC_LINKING_ONLY  // for block-by-block decompression
 #include <zstd.h>
 
@@ -18,8 +20,9 @@ namespace {
 
 constexpr int default_zstd_level = 3;
 
-// The library omits this check if a frame ends with an empty block, except where it decompresses in a single pass, as
-// some consumers do.
+// Whether the decompressed size matches the frame's declared content size. libzstd skips this check if a frame ends
+// with an empty block, except in single-pass decompression. Some consumers use that mode and could not read such a
+// frame.
 bool is_declared_size(size_t size, unsigned long long declared) {
   return declared == ZSTD_CONTENTSIZE_UNKNOWN || declared == size;
 }
@@ -37,7 +40,8 @@ class ZstdStream : public Decompressor {
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (true) {
       if (error_ != nullptr) return fail(CompressionError{error_});
-      // The highest levels declare a 128 MiB window regardless of the input size. Only the used part consumes memory.
+      // The highest compression levels declare a 128 MiB window regardless of the input size. Only the used part of the
+      // window consumes memory, so fail only once the output also exceeds the limit.
       if (output_bytes_ > max_window_bytes_ && ZSTD_sizeof_DStream(stream_) > max_window_bytes_)
         return fail(CompressionError{"the zstd window is too large", true});
       if (rest_.empty() && is_between_frames_) return 0;
@@ -68,7 +72,7 @@ class ZstdStream : public Decompressor {
   ByteView rest_;
   size_t max_window_bytes_;
   size_t output_bytes_ = 0;
-  size_t frame_start_ = 0;                 // position in the output
+  size_t frame_start_ = 0;                 // output position at which the current frame starts
   unsigned long long declared_bytes_ = 0;  // content size of the current frame
   ZSTD_DStream* stream_;
   bool is_between_frames_ = true;
@@ -77,7 +81,7 @@ class ZstdStream : public Decompressor {
 
 struct ZstdDecoder {
   ZstdDecoder() { MOLDAU_ASSERT(context != nullptr); }
-  static bool should_retain() { return true; }  // it never streams, so it does not grow
+  static bool should_retain() { return true; }  // never used for streaming, so the context does not grow
 
   std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context{ZSTD_createDCtx(), ZSTD_freeDCtx};
 };
@@ -109,7 +113,8 @@ class ZstdFrame {
         ZSTD_findFrameCompressedSize(rest_.data(), rest_.size()) != rest_.size())
       return false;
     if (header_.frameContentSize > to.size()) return divide_buffer() && !ZSTD_isError(ZSTD_decompressBegin(context()));
-    // Single-pass decompression validates less, so use it only when the streaming decoder would too.
+    // Single-pass decompression performs fewer checks. Use it only when the output fits in `to`, where libzstd's
+    // streaming decoder would also use it, so that both accept the same frames.
     const size_t size = ZSTD_decompressDCtx(context(), to.data(), to.size(), rest_.data(), rest_.size());
     if (ZSTD_isError(size)) return false;
     block_ = to.first(size);
@@ -117,9 +122,9 @@ class ZstdFrame {
     return true;
   }
 
-  // The streaming decoder uses a ring buffer; we alternate between two halves instead. This permits the same match
-  // offsets, but no match can reach the scratch bytes that the library writes past its output, which may come from
-  // another batch.
+  // Sets up the output window. libzstd's streaming decoder uses a ring buffer; this decoder alternates between two
+  // buffer halves instead. That permits the same match offsets, but no match can reach the scratch bytes that libzstd
+  // writes past its output, which could leak data from another batch.
   bool divide_buffer() {
     constexpr size_t gap_bytes = 64;  // the library would treat adjacent halves as one buffer
     constexpr size_t max_typical_ratio = 8;
@@ -165,7 +170,7 @@ class ZstdFrame {
   ZSTD_frameHeader header_{};
   MutableByteView half_;
   MutableByteView other_half_;  // empty if the whole content has to fit into half_
-  size_t used_bytes_ = 0;       // of half_
+  size_t used_bytes_ = 0;       // bytes written to half_
   ByteView block_;              // decompressed bytes not yet returned
   size_t output_bytes_ = 0;
   bool has_begun_ = false;
@@ -201,7 +206,7 @@ class Zstd : public Decompressor {
   size_t max_window_bytes_;
   std::optional<ZstdFrame> frame_;
   std::optional<ZstdStream> stream_;
-  size_t skip_bytes_ = 0;  // already returned by frame_; stream_ must skip them
+  size_t skip_bytes_ = 0;  // bytes that the fast path already returned, which the fallback must skip
 };
 
 }  // namespace

@@ -9,7 +9,7 @@
 namespace moldau::protocol {
 namespace {
 
-// Includes what the C libraries allocate. Constant under a sanitizer.
+// The heap usage, including allocations by the C libraries. Always constant in sanitizer builds.
 int64_t heap_bytes() {
   const auto heap = mallinfo2();
   return static_cast<int64_t>(heap.uordblks + heap.hblkhd);
@@ -21,7 +21,7 @@ Bytes numbered_lines(size_t size, int first = 0) {
   return to_bytes(text.substr(0, size));
 }
 
-// Declares blocks of 4 MiB.
+// Builds an LZ4 frame that declares a 4 MiB block size.
 Bytes streamed_lz4(ByteView bytes, LZ4F_blockChecksum_t checksums = LZ4F_noBlockChecksum) {
   LZ4F_preferences_t preferences{};
   preferences.frameInfo.blockSizeID = LZ4F_max4MB;
@@ -39,7 +39,7 @@ Bytes streamed_lz4(ByteView bytes, LZ4F_blockChecksum_t checksums = LZ4F_noBlock
   return out;
 }
 
-// Declares a window, but no content size.
+// Builds a zstd frame that declares a window size but no content size.
 Bytes streamed_zstd(ByteView bytes, int window_log) {
   ZSTD_CCtx* context = ZSTD_createCCtx();
   ZSTD_CCtx_setParameter(context, ZSTD_c_windowLog, window_log);
@@ -47,7 +47,8 @@ Bytes streamed_zstd(ByteView bytes, int window_log) {
   Bytes out(ZSTD_compressBound(bytes.size()));
   out.resize(ZSTD_compress2(context, out.data(), out.size(), bytes.data(), bytes.size()));
   ZSTD_freeCCtx(context);
-  out[5] = static_cast<std::byte>((window_log - 10) << 3);  // the library shrank the window to the content size
+  // Restore the declared window size, which libzstd reduced to fit the content.
+  out[5] = static_cast<std::byte>((window_log - 10) << 3);
   return out;
 }
 
@@ -123,7 +124,7 @@ TEST(Codecs, compression_does_not_depend_on_earlier_batches_or_levels) {
   }
 }
 
-// The library accepts a match with offset 0, which refers to the bytes that it is about to write.
+// liblz4 accepts a match with offset 0, which copies output bytes that have not been written yet.
 TEST(Codecs, lz4_match_cannot_leak_stale_buffer_contents) {
   const Bytes frame = from_hex(
       "04224d18604082"

@@ -1,8 +1,8 @@
 // The codecs of record batches, with Kafka's framing: gzip, Snappy in xerial's stream format, LZ4 frames, zstd.
 //
 // A decompressor is a stream: it returns at most as many bytes as requested and buffers no more than one block, so the
-// caller limits what a small malicious payload can expand to. It accepts and rejects the same data as Kafka's readers
-// (see docs/internals/compression.md). Not thread-safe, but not bound to one thread.
+// caller can stop a decompression bomb. Decompressors accept and reject the same data as Kafka's (see
+// docs/internals/compression.md). A decompressor is not thread-safe, but may move between threads.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ enum class Codec : uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 }
 // The names used in `compression.type`: none (or uncompressed), gzip, snappy, lz4, zstd.
 [[nodiscard]] std::string_view codec_name(Codec codec);
 [[nodiscard]] std::optional<Codec> parse_codec(std::string_view name);
-// Null for the undefined codes 5, 6 and 7.
+// Extracts the codec from a batch's attributes. Returns null for the undefined codec ids 5, 6 and 7.
 [[nodiscard]] std::optional<Codec> codec_of_attributes(int16_t attributes);
 
 struct CompressionError {
@@ -36,8 +36,8 @@ class Decompressor {
   [[nodiscard]] virtual result<size_t, CompressionError> read(MutableByteView to) = 0;
 };
 
-// `compressed` must outlive the decompressor, which reads nothing before the first read(). It fails if a Snappy block
-// or zstd window, whose size the producer controls, would need more than `max_buffer_bytes`.
+// `compressed` must outlive the decompressor, which reports errors only from read(). Reading fails if a Snappy block or
+// zstd window, whose size the producer controls, would need more than `max_buffer_bytes`.
 [[nodiscard]] std::unique_ptr<Decompressor> open_decompressor(Codec codec, ByteView compressed,
                                                               size_t max_buffer_bytes = SIZE_MAX);
 

@@ -61,7 +61,7 @@ TEST(Compression, every_truncation_is_a_permanent_error) {
   }
 }
 
-TEST(Compression, stops_at_the_limit) {
+TEST(Compression, decompression_fails_above_the_size_limit) {
   const Bytes zeros(10'000'000);
   for (const Codec codec : codecs) {
     const Bytes compressed = compress(codec, zeros);

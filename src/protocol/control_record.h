@@ -17,12 +17,13 @@ enum class ControlRecordType : int16_t {
   snapshot_footer = 4,
   kraft_version = 5,
   kraft_voters = 6,
-  unknown = -1,  // defined by a later release; skip it
+  unknown = -1,  // a type from a later release; readers skip such records
 };
 
 inline constexpr size_t control_key_bytes = 4;
 
-// Null if the key is too short. Later versions may append fields, so only the first four bytes count.
+// Parses the type from a control record key. Returns null if the key is too short. Later key versions may append
+// fields, so bytes after the first four are ignored.
 [[nodiscard]] inline std::optional<ControlRecordType> control_record_type(ByteView key) {
   if (key.size() < control_key_bytes) return std::nullopt;
   const auto type = load_be<int16_t>(key.data() + 2);

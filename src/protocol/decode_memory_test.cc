@@ -46,9 +46,9 @@ TEST(DecodeMemory, a_one_megabyte_produce_request_takes_less_than_four_kibibytes
   EXPECT_LT(decode_cost_bytes<ProduceRequest>(encoded, 9, true), 4096U);
 }
 
-TEST(DecodeMemory, a_count_alone_allocates_no_memory) {
-  // The count claims 450,000 topics, and the frame is large enough for them, but the first one is already invalid
-  // (null).
+TEST(DecodeMemory, large_array_count_does_not_preallocate_memory) {
+  // The array count claims 450,000 topics, and the frame is large enough for that many, but the first topic has an
+  // invalid (null) name.
   Bytes encoded(1'000'000);
   store_be<int32_t>(encoded.data(), 450'000);
   store_be<int16_t>(encoded.data() + 4, -1);

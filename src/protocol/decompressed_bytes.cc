@@ -61,7 +61,7 @@ result<void, BatchError> DecompressedBytes::read_more(size_t min_bytes) {
     end_ -= begin_;
     begin_ = 0;
   }
-  if (end_ == window_.size()) {  // full, but smaller than `min_bytes`
+  if (end_ == window_.size()) {  // the window is full but holds fewer than `min_bytes`
     const size_t size = std::max(initial_window_bytes, std::min({end_ * 2, min_bytes, end_ + remaining_bytes_ + 1}));
     window_ = buffer_->resize(size, end_);
   }

@@ -1,5 +1,5 @@
-// A sliding window over the decompressed bytes of a batch, for reading or skipping records. It holds the requested
-// bytes plus at most one extra read.
+// A sliding window over the decompressed bytes of a batch, for reading or skipping records. The window holds the
+// requested bytes plus the output of at most one extra decompressor read.
 #pragma once
 
 #include <memory>
@@ -14,7 +14,8 @@ namespace moldau::protocol {
 
 class DecompressedBytes {
  public:
-  // Fails with `too_large` if the data exceeds `max_bytes`, or the codec's buffer `max_buffer_bytes`.
+  // Reads fail with `too_large` if the decompressed data exceeds `max_bytes`, or if the codec needs a buffer larger
+  // than `max_buffer_bytes`.
   DecompressedBytes(Codec codec, ByteView compressed, size_t max_bytes, size_t max_buffer_bytes = SIZE_MAX);
 
   // Returns the next bytes: at least `count`, unless the data ends first. Valid until the next call.
@@ -23,7 +24,8 @@ class DecompressedBytes {
   void consume(size_t count);
   // Advances past bytes without keeping them. Returns false if the data ends first.
   [[nodiscard]] result<bool, BatchError> skip(size_t count);
-  // Whether all data has been consumed. Keeps views from peek() valid but may discard a byte, so call it last.
+  // Whether all data has been consumed. Views from peek() stay valid, but the check may discard a byte, so do not read
+  // after calling it.
   [[nodiscard]] result<bool, BatchError> is_exhausted();
 
  private:
@@ -31,7 +33,7 @@ class DecompressedBytes {
 
   std::unique_ptr<Decompressor> decompressor_;
   Recycled<ScratchBuffer<64 * 1024>> buffer_;
-  MutableByteView window_;  // in buffer_
+  MutableByteView window_;  // points into buffer_
   size_t begin_ = 0;        // start of unconsumed data
   size_t end_ = 0;          // end of data read
   size_t remaining_bytes_;

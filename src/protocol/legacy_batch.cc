@@ -48,7 +48,7 @@ result<Message, BatchError> read_message(ByteView bytes) {
   if (message.magic == 1) message.timestamp_ms = in.int64();
   message.key = read_legacy_bytes(in);
   message.value = read_legacy_bytes(in);
-  if (in.failed()) return fail(malformed_message("a message's key or value extends beyond its end"));
+  if (in.failed()) return fail(malformed_message("a key or value extends past the end of its message"));
   return message;
 }
 
@@ -156,7 +156,7 @@ RecordBatchHeader read_header_any_magic(ByteView prefix) {
   header.length = load_be<int32_t>(prefix.data() + 8);
   header.magic = magic;
   header.crc = load_be<uint32_t>(prefix.data() + legacy_crc_offset);
-  // Codec and timestamp type use the same bits as in magic 2; ignore the others.
+  // The codec and timestamp type use the same attribute bits as in magic 2. Ignore all other bits.
   const auto attributes = load_be<int8_t>(prefix.data() + legacy_magic_offset + 1);
   header.attributes = static_cast<int16_t>(attributes & (magic == 0 ? codec_mask : codec_mask | log_append_time_bit));
   if (magic == 1 && prefix.size() >= legacy_timestamp_offset + sizeof(int64_t))

@@ -32,7 +32,7 @@ struct LegacyBatch {
   bool is_crc_valid = false;
   Bytes decompressed;  // data of the inner records
   std::vector<LegacyRecord> records;
-  std::optional<BatchError> records_error;  // set if `records` is incomplete
+  std::optional<BatchError> records_error;  // set if a record could not be parsed, leaving `records` incomplete
 
   [[nodiscard]] Offset base_offset() const { return records.empty() ? no_offset : records.front().offset; }
 };
@@ -41,14 +41,15 @@ struct LegacyBatch {
 [[nodiscard]] result<LegacyBatch, BatchError> read_legacy_batch(ByteView batch,
                                                                 size_t max_bytes = decompressed_max_bytes);
 
-// Also fails if a record is incomplete, or if the offsets would not be valid in a single v2 batch.
+// Like read_legacy_batch(), but also fails if a record is incomplete, or if the offsets would not be valid in a single
+// v2 batch.
 [[nodiscard]] result<LegacyBatch, BatchError> read_convertible_batch(ByteView batch, size_t max_bytes);
 // Returns the same records as an uncompressed batch of magic 2. Fails like read_convertible_batch().
 [[nodiscard]] result<Bytes, BatchError> convert_legacy_batch(ByteView batch, size_t max_bytes);
 
-// Reads the start of a batch of any magic, at least up to its timestamp, into a v2 header. For magic 0 and 1,
-// base_offset is the offset in the outer message, which belongs to the last record; fields that these formats lack
-// (leader epoch, producer, count) keep their defaults.
+// Parses the header of a batch of any magic into a v2 header. `prefix` must extend at least up to the timestamp. For
+// magic 0 and 1, base_offset is the outer message's offset, which is the offset of the last record. Fields that these
+// formats lack (leader epoch, producer fields, record count) keep their defaults.
 [[nodiscard]] RecordBatchHeader read_header_any_magic(ByteView prefix);
 // Checks the CRC-32 of the outer message for magic 0 and 1, the CRC-32C for magic 2. `batch` must be complete.
 [[nodiscard]] bool is_crc_valid_any_magic(ByteView batch);

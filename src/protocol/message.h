@@ -23,7 +23,8 @@ namespace moldau::protocol {
 class Reader;
 class Writer;
 
-// A tagged field that is unknown in this version (KIP-482). It is kept and written back.
+// A tagged field that is unknown in this message version (KIP-482). It is preserved when the message is decoded and
+// re-encoded.
 struct TaggedField {
   uint32_t tag = 0;
   Bytes data;

@@ -1,4 +1,5 @@
-// Generated messages: invalid input, memory and the API, which the golden vectors cannot cover.
+// Tests the aspects of generated messages that the golden vectors cannot cover: invalid input, memory use and the C++
+// API.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -31,7 +32,7 @@ ProduceRequest two_partitions(ByteView records) {
 }
 
 TEST(Message, round_trips_in_every_version_that_has_its_fields) {
-  const Bytes records = to_bytes("not looked into");
+  const Bytes records = to_bytes("opaque contents");
   const ProduceRequest request = two_partitions(records);
   for (int16_t version = 3; version <= 12; ++version) {
     const Bytes encoded = encode_to_bytes(request, version);
@@ -57,16 +58,17 @@ TEST(Message, every_truncation_is_an_error) {
     EXPECT_FALSE(decode<ProduceRequest>(ByteView(encoded).first(length), 9).has_value()) << length;
 }
 
-TEST(Message, a_count_is_limited_by_the_remaining_bytes) {
+TEST(Message, array_count_is_limited_by_the_remaining_bytes) {
   Bytes encoded = from_hex("7fffffff");
   encoded.resize(1000);
   const auto decoded = decode<MetadataRequest>(encoded, 1);
   ASSERT_FALSE(decoded.has_value());
   EXPECT_EQ(decoded.error().reason, Reason::count_too_large);
-  EXPECT_EQ(decoded.error().to_string(), "at byte 4: a count of 2147483647 is more than the remaining bytes can hold");
+  EXPECT_EQ(decoded.error().to_string(),
+            "at byte 4: element count 2147483647 is more than the remaining bytes can hold");
 }
 
-TEST(Message, counts_are_limited_as_in_kafka) {
+TEST(Message, array_and_tagged_field_counts_have_kafkas_limits) {
   DeleteTopicsRequest request;
   request.topic_names.resize(max_array_elements);
   EXPECT_TRUE(decode<DeleteTopicsRequest>(encode_to_bytes(request, 1), 1));
@@ -158,14 +160,15 @@ TEST(Message, null_becomes_empty_in_non_nullable_versions) {
 TEST(ApiTable, advertises_the_same_versions_as_kafka) {
   const ApiInfo& produce = api_info(ApiKey::produce);
   EXPECT_EQ(produce.name, "Produce");
-  EXPECT_EQ(produce.broker_versions, (VersionRange{0, 13})) << "from 0 for old librdkafka, although handled from 3";
+  EXPECT_EQ(produce.broker_versions, (VersionRange{0, 13}))
+      << "advertised from version 0 for old librdkafka, but served from version 3";
   EXPECT_EQ(produce.message_versions, (VersionRange{3, 13}));
   EXPECT_TRUE(produce.controller_versions.is_empty());
   EXPECT_EQ(produce.request_header_version(8), 1);
   EXPECT_EQ(produce.request_header_version(9), 2);
   EXPECT_EQ(produce.response_header_version(9), 1);
   EXPECT_EQ(api_info(ApiKey::api_versions).response_header_version(4), 0);
-  EXPECT_EQ(api_info(ApiKey::init_producer_id).broker_versions.max, 5) << "6 is unstable";
+  EXPECT_EQ(api_info(ApiKey::init_producer_id).broker_versions.max, 5) << "version 6 is unstable";
   EXPECT_EQ(find_api(4), nullptr);
   EXPECT_EQ(find_api(-1), nullptr);
 }
@@ -197,7 +200,7 @@ TEST(Message, a_size_beyond_int32_fails_the_encoding) {
   EXPECT_TRUE(writer.failed());
 }
 
-TEST(Message, element_weight_includes_enclosing_names) {
+TEST(Message, element_memory_estimate_includes_enclosing_topic_name) {
   const auto weight = [](size_t name_bytes, size_t limit) -> std::optional<size_t> {
     ProduceRequest request;
     request.topic_data.resize(2);

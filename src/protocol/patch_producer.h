@@ -6,7 +6,7 @@
 
 namespace moldau::protocol {
 
-// Sets these fields of a complete v2 batch, and updates its CRC.
+// Sets the producer id, producer epoch and base sequence of a complete v2 batch, and updates its CRC.
 inline void patch_producer(MutableByteView batch, ProducerId id, ProducerEpoch epoch, int32_t base_sequence) {
   RecordBatchHeader header = read_batch_header(batch);
   header.producer_id = id;

@@ -19,9 +19,9 @@ std::string DecodeError::to_string() const {
     case Reason::length_too_large:
       return fmt::format("at byte {}: a length of {} is too large", position, value);
     case Reason::count_too_large:
-      return fmt::format("at byte {}: a count of {} is more than the remaining bytes can hold", position, value);
+      return fmt::format("at byte {}: element count {} is more than the remaining bytes can hold", position, value);
     case Reason::count_over_limit:
-      return fmt::format("at byte {}: a count of {} is over the limit", position, value);
+      return fmt::format("at byte {}: element count {} is over the limit", position, value);
     case Reason::weight_over_limit:
       return fmt::format("at byte {}: the decoded elements would take more than {} bytes of memory", position, value);
     case Reason::varint_too_long:

@@ -1,17 +1,18 @@
 // Reads Kafka's primitive types, and messages made of them, from untrusted bytes.
 //
-// The first error is permanent: all later reads return zero or empty values, so generated code does not check each
-// field. Call failed() at the end. A count is rejected if the remaining bytes cannot hold that many elements, so memory
-// stays proportional to the frame. Strings and byte arrays are copied; records are views into the bytes, which must
-// outlive them.
+// The first error is sticky: all later reads return zero or empty values, so generated code does not check each field.
+// Call failed() at the end. An array count is rejected if the remaining bytes cannot hold that many elements, so memory
+// use stays proportional to the frame size. Strings and byte arrays are copied. Records are views into the input, so
+// the input must outlive the decoded message.
 //
-// Proportional memory can still be large: a one-byte element becomes a struct, and the handler's result for it repeats
-// the topic name. So the reader also accumulates a weight, an estimate of this memory, and fails above a limit. The
-// weight of a string or byte array is its length. The weight of an element is its in-memory size (at least
-// min_element_weight_bytes) plus the lengths of the preceding strings in its enclosing structs.
+// Memory use can still be many times the frame size: a one-byte array element becomes a struct, and the handler's
+// result for that element repeats the topic name. The reader therefore also accumulates a *weight*, an estimate of this
+// memory in bytes, and fails if the weight exceeds a limit. The weight of a string or byte array is its length. The
+// weight of an array element is its in-memory size (at least min_element_weight_bytes) plus the lengths of the
+// preceding strings in its enclosing structs.
 //
-// Like Kafka, it accepts any negative length as null, any non-zero byte as true, excess bits in the last byte of a
-// varint, tagged fields in any order, and trailing bytes after the message.
+// Like Kafka, the reader accepts any negative length as null, any non-zero byte as true, excess bits in the last byte
+// of a varint, tagged fields in any order, and trailing bytes after the message.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +28,7 @@
 
 namespace moldau::protocol {
 
-// The same limits as in Kafka 4.4 and later, regardless of the frame size.
+// Element count limits that apply regardless of the frame size, as in Kafka 4.4 and later.
 inline constexpr int32_t max_array_elements = 1'000'000;
 inline constexpr uint32_t max_tagged_fields = 10'000;  // per struct
 
@@ -38,9 +39,9 @@ struct DecodeError {
     truncated,            // value: the number of bytes requested
     null_not_allowed,     // a negative length in a version where the field is not nullable
     length_too_large,     // value: the length
-    count_too_large,      // value: the count, which cannot fit in the remaining bytes
-    count_over_limit,     // value: the count, which exceeds max_array_elements or max_tagged_fields
-    weight_over_limit,    // value: the weight limit, in bytes
+    count_too_large,      // value: the element count, which cannot fit in the remaining bytes
+    count_over_limit,     // value: the element count, above max_array_elements or max_tagged_fields
+    weight_over_limit,    // value: the limit on estimated memory use, in bytes
     varint_too_long,      // more than 5 bytes, or 10 for 64-bit numbers
     tagged_field_size,    // value: the declared size of a known tagged field, which differs from its actual size
     unsupported_version,  // value: the version
@@ -98,7 +99,8 @@ class Reader {
   // Returns the number of elements; null for a null array.
   std::optional<uint32_t> array_count(bool compact, bool nullable, size_t min_element_bytes);
 
-  // Call these before and after reading each element; `size_bytes` is its in-memory size.
+  // Call these before and after reading each array element, to account for its weight. `size_bytes` is the element's
+  // in-memory size. Pass the result of begin_element() to end_element().
   [[nodiscard]] size_t begin_element(size_t size_bytes) {
     add_weight(std::max(size_bytes, min_element_weight_bytes) + enclosing_string_bytes_);
     return enclosing_string_bytes_;
@@ -106,8 +108,8 @@ class Reader {
   void end_element(size_t saved_string_bytes) { enclosing_string_bytes_ = saved_string_bytes; }
   [[nodiscard]] size_t weight_bytes() const { return weight_bytes_; }
 
-  // To read tagged fields, call tagged_field_count(), then for each field begin_tagged_field(), read or keep it, and
-  // end_tagged_field().
+  // To read tagged fields, call tagged_field_count(). Then, for each field, call begin_tagged_field(), read the value
+  // or preserve it with unknown_tagged_field(), and call end_tagged_field().
   struct TaggedFieldStart {
     uint32_t tag = 0;
     uint32_t size_bytes = 0;
@@ -163,7 +165,8 @@ class Reader {
   DecodeError error_;
 };
 
-// Initial allocation limit for an array. Beyond it, a vector grows with the elements actually read.
+// The maximum memory reserved up front for an array, because its count is untrusted. Beyond this size, the vector grows
+// as elements are actually read.
 inline constexpr size_t initial_array_reserve_bytes = 16 * 1024;
 
 template <class Element, class ReadElement>

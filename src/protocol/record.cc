@@ -47,7 +47,7 @@ result<void, BatchError> read_record(ByteView& rest, Record& record) {
 
   const ByteView headers = in.peek_rest();
   if (!skip_headers(in, header_count)) return fail(malformed("a record has malformed headers"));
-  if (in.remaining() != 0) return fail(malformed("a record is longer than its fields"));
+  if (in.remaining() != 0) return fail(malformed("a record has extra bytes after its last field"));
   record.headers = RecordHeaders(headers, static_cast<uint32_t>(header_count));
   record.size_bytes = static_cast<uint32_t>(prefix.position());
   rest = rest.subspan(prefix.position());

@@ -22,8 +22,8 @@ struct RecordHeader {
   std::optional<ByteView> value;
 };
 
-// The headers of a record, still encoded but already validated. A range that decodes them one at a time: a header may
-// take two bytes, so a vector of them would be twenty times as large.
+// The headers of a record, still encoded but already validated. This range decodes one header at a time, because an
+// encoded header can be as small as two bytes, and a vector of decoded headers could be twenty times as large.
 class RecordHeaders {
  public:
   class Iterator {

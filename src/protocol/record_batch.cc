@@ -18,7 +18,7 @@ constexpr size_t magic_offset = 16;
 constexpr size_t crc_offset = 17;
 constexpr size_t attributes_offset = 21;  // the CRC covers everything from here on
 constexpr size_t max_timestamp_offset = 35;
-constexpr int32_t min_batch_length = 14;  // of an empty magic 0 message
+constexpr int32_t min_batch_length = 14;  // the length of an empty magic 0 message
 constexpr int16_t known_attributes = 0x7f;
 
 BatchError error(BatchError::Reason reason, std::string message) { return {reason, std::move(message)}; }

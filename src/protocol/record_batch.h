@@ -20,7 +20,7 @@ namespace moldau::protocol {
 
 inline constexpr size_t batch_overhead_bytes = 12;       // base offset and length field, not counted in the length
 inline constexpr size_t batch_up_to_magic_bytes = 17;    // the minimum needed to determine a batch's format
-inline constexpr size_t record_batch_header_bytes = 61;  // of a v2 batch, including the overhead
+inline constexpr size_t record_batch_header_bytes = 61;  // v2 header size, including base offset and length
 inline constexpr int64_t no_timestamp_ms = -1;
 
 enum class TimestampType : int8_t { none = -1, create_time = 0, log_append_time = 1 };
@@ -39,13 +39,13 @@ inline constexpr int16_t delete_horizon_bit = 0x40;
 
 struct RecordBatchHeader {
   Offset base_offset;
-  int32_t length = 0;  // of everything after the overhead
+  int32_t length = 0;  // the number of bytes after this field
   LeaderEpoch leader_epoch = no_leader_epoch;
   int8_t magic = 2;
   uint32_t crc = 0;
   int16_t attributes = 0;
   int32_t last_offset_delta = 0;
-  int64_t base_timestamp_ms = no_timestamp_ms;  // or the delete horizon
+  int64_t base_timestamp_ms = no_timestamp_ms;  // holds the delete horizon if delete_horizon_bit is set (KIP-534)
   int64_t max_timestamp_ms = no_timestamp_ms;
   ProducerId producer_id = no_producer_id;
   ProducerEpoch producer_epoch = no_producer_epoch;
@@ -69,22 +69,24 @@ struct RecordBatchHeader {
   [[nodiscard]] int32_t last_sequence() const;
 };
 
-// Adds `steps` to a sequence number, which wraps from 2^31 - 1 to 0.
+// Adds `increment` to a sequence number, which wraps from 2^31 - 1 to 0.
 [[nodiscard]] int32_t advance_sequence(int32_t sequence, int32_t steps);
 
 // `batch` must hold at least record_batch_header_bytes.
 [[nodiscard]] RecordBatchHeader read_batch_header(ByteView batch);
-// Writes all fields, including `crc` and `length`, unchanged.
+// Writes all header fields as given; `crc` and `length` are not recomputed.
 void write_batch_header(MutableByteView batch, const RecordBatchHeader& header);
 
 // The CRC-32C of a v2 batch, which covers everything from the attributes on.
 [[nodiscard]] uint32_t batch_crc(ByteView batch);
 [[nodiscard]] bool is_batch_crc_valid(ByteView batch);
 
-// The CRC does not cover these two fields.
+// Update the base offset or the partition leader epoch in place. The CRC does not cover these fields, so it stays
+// valid.
 void patch_base_offset(MutableByteView batch, Offset base_offset);
 void patch_leader_epoch(MutableByteView batch, LeaderEpoch epoch);
-// If type or timestamp change, also clears the reserved attributes, as Kafka does, and updates the CRC.
+// Sets the timestamp type and max timestamp in place. If either changes, also clears the reserved attribute bits, as
+// Kafka does, and updates the CRC.
 void patch_timestamp(MutableByteView batch, TimestampType type, int64_t max_timestamp_ms);
 
 // One framed batch of any magic. Its contents are not validated.
@@ -94,12 +96,13 @@ struct BatchBytes {
   Offset base_offset;  // the first eight bytes; in a compressed v0 or v1 batch, the offset of its last record
 };
 
-// Iterates over consecutive batches in `bytes`. A truncated batch at the end is not an error: the iteration stops
-// before it, at position().
+// Iterates over consecutive batches in `bytes`. A truncated batch at the end is not an error: iteration stops, and
+// position() is the start of the truncated batch.
 class BatchCursor {
  public:
   explicit BatchCursor(ByteView bytes) : bytes_(bytes) {}
-  // Returns null at the end. Checks that a v2 batch is at least as long as its header, but not its CRC.
+  // Returns the next batch, or null at the end. Checks that a v2 batch is at least as long as its header, but does not
+  // verify the CRC.
   [[nodiscard]] result<std::optional<BatchBytes>, BatchError> next();
   [[nodiscard]] size_t position() const { return position_; }
 
@@ -118,8 +121,8 @@ inline constexpr size_t decompressed_max_bytes = 0x7fffffff;
   return memory_bytes > bookkeeping_bytes ? memory_bytes - bookkeeping_bytes : 0;
 }
 
-// Iterates over the records of one v2 batch with a complete header. The caller checks the CRC if it matters. Holds only
-// one decompressed record at a time.
+// Iterates over the records of one v2 batch with a complete header. Does not verify the CRC. Holds only one
+// decompressed record at a time.
 class RecordIterator {
  public:
   // `batch` must outlive the iterator. Decompresses at most `max_bytes`.

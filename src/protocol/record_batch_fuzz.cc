@@ -1,5 +1,5 @@
-// Feeds malicious bytes to all code that reads batches: iteration, records, old formats, validation. If validation
-// accepts a batch, reading it must yield as many records as its header says.
+// Feeds malicious bytes to all code that reads batches: batch and record iteration, legacy formats, and validation. If
+// validation accepts a batch, reading the batch must yield the record count in its header.
 #include <algorithm>
 #include <vector>
 
@@ -33,8 +33,8 @@ Count count_records(ByteView batch) {
     for (const RecordHeader& header : (*record)->headers) (void)header;
   }
   count.is_complete = true;
-  // For a complete batch, RecordTimestampIterator must agree. (For a truncated one, it may stop a record earlier
-  // because it reads ahead.)
+  // For a complete batch, RecordTimestampIterator must agree with RecordIterator. (For a truncated batch,
+  // RecordTimestampIterator may stop one record earlier because it reads ahead.)
   RecordTimestampIterator timestamps(batch);
   for (const OffsetAndTimestamp& expected : seen) {
     const auto entry = timestamps.next();
@@ -51,7 +51,7 @@ void check_append(ByteView batch, uint8_t choice) {
   settings.is_compacted = (choice & 1) != 0;
   if ((choice & 2) != 0) settings.timestamp_type = TimestampType::log_append_time;
   if ((choice & 4) != 0) settings.codec = static_cast<Codec>((choice >> 4) % 5);
-  // Fix the CRC; otherwise almost every input would be rejected there.
+  // Fix the CRC; otherwise almost every input would fail the CRC check.
   const uint32_t crc = batch_crc(bytes);
   store_be(bytes.data() + 17, crc);
   const auto validated =

@@ -76,7 +76,8 @@ result<RecordCheckSummary, BatchError> check_uncompressed(ByteView batch, const 
 
 }  // namespace
 
-// For compressed batches, skips keys, values and headers in the stream, so that it never holds a whole record.
+// For compressed batches, keys, values and headers are skipped in the stream, so no whole record is ever held in
+// memory.
 result<RecordCheckSummary, BatchError> check_records(ByteView batch, Codec codec, const ValidationSettings& settings,
                                                      int64_t clock_ms, size_t decompressed_bound_bytes) {
   if (codec == Codec::none) return check_uncompressed(batch, settings, clock_ms);

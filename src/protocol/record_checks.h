@@ -1,5 +1,5 @@
-// Validates the records of a batch, for batch_validation.cc only. Optionally copies them into a new batch, in another
-// codec. In both cases it decodes the batch only once.
+// Validates the records of a batch, and optionally copies them into a new batch with another codec. Either way, the
+// batch is decoded only once. Used only by batch_validation.cc.
 #pragma once
 
 #include <cstdint>
@@ -21,13 +21,13 @@ struct RecordCheckSummary {
 };
 
 // Checks each record without storing it. Fails if a record is malformed, and with `too_large` if a compressed batch
-// decompresses to more than `decompressed_bound_bytes`.
+// decompresses to more than `decompressed_limit_bytes`.
 [[nodiscard]] result<RecordCheckSummary, BatchError> check_records(ByteView batch, Codec codec,
                                                                    const ValidationSettings& settings, int64_t clock_ms,
                                                                    size_t decompressed_bound_bytes);
 
-// Like check_records, but also copies the records to `builder`, until one is rejected or `builder` exceeds
-// `max_copied_bytes`.
+// Like check_records, but also copies the records to `builder`. Copying stops once a record is rejected or `builder`
+// exceeds `max_copied_bytes`.
 [[nodiscard]] result<RecordCheckSummary, BatchError> check_and_copy_records(
     ByteView batch, const ValidationSettings& settings, int64_t clock_ms, size_t decompressed_bound_bytes,
     size_t max_copied_bytes, BatchBuilder& builder);

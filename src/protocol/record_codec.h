@@ -14,7 +14,8 @@
 
 namespace moldau::protocol {
 
-// Empty if the message cannot be encoded.
+// Encodes a message after an int16 prefix: the record type for a key, or the version for a value. Returns no bytes if
+// the message cannot be encoded.
 template <class Message>
 Bytes with_prefix(int16_t prefix, const Message& message, int16_t version) {
   Writer writer;
@@ -23,7 +24,8 @@ Bytes with_prefix(int16_t prefix, const Message& message, int16_t version) {
   return writer.take();
 }
 
-// Whether key and value (null in a tombstone) of a coordinator's record could be encoded; see Writer::failed().
+// Whether the key and value of a coordinator record were encoded successfully; see Writer::failed(). A tombstone's null
+// value counts as success.
 template <class Record>
 [[nodiscard]] bool is_encoded(const Record& record) {
   return !record.key.empty() && !(record.value && record.value->empty());

@@ -1,6 +1,6 @@
 // The prefix of each record in the metadata log: frame version, record type and record version, each an unsigned varint
-// (KIP-631). Remote log segment records use it too (KIP-405). Coordinator records start with a plain int16 version
-// instead.
+// (KIP-631). Remote log segment records use the same prefix (KIP-405). Coordinator records start with a plain int16
+// version instead.
 #pragma once
 
 #include <cstdint>

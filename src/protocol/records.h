@@ -1,8 +1,8 @@
 // The records field of Produce, Fetch and similar messages: complete record batches, as opaque bytes.
 //
-// A decoded value is a view into the frame, which must outlive it. When encoding, part of the records may follow later:
-// the writer leaves out `deferred_bytes` and adds their position to Writer::splices(), so that the sender can fill them
-// in from a file.
+// A decoded value is a view into the frame, so the frame must outlive the value. When encoding, record data may be
+// *deferred*: the writer omits `deferred_bytes` bytes and records the position of that gap in Writer::splices(), so
+// that the data can be sent directly from a file.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// Thread-local caching of codec contexts and buffers, which cost more to create than a small batch costs to read. Each
-// thread caches one object per type; a second concurrent user gets a new one. An object may move between threads, and
-// is cached by the thread that releases it.
+// Thread-local caching of codec contexts and buffers, because creating them takes longer than decompressing a small
+// batch. Each thread caches one object per type; a second concurrent user gets a new object. An object may move between
+// threads, and is cached by the thread that releases it.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,8 @@
 
 namespace moldau::protocol {
 
-// Owns a T, which is not reset between uses. T::should_retain() bounds the memory that a thread retains.
+// Owns a T taken from the thread's cache. The T is not reset between uses. On destruction it is returned to the cache
+// if T::should_retain() is true, which bounds the memory that a thread retains.
 template <class T>
 class Recycled {
  public:

@@ -1,8 +1,9 @@
 // ResponseBudget: limits the memory of responses that describe stored state, where a small request can produce a huge
 // response.
 //
-// The handler owns the budget until its response is encoded, and lends it to coordinators on any shard. All budgets of
-// a shard draw from one pool. Reservations never block: a part that does not currently fit gets a retriable error.
+// The request handler owns the budget until the response is encoded, and passes it to coordinators on any shard. All
+// budgets of a shard draw from one ResponsePool. Reservations never block: a response part, such as one group's
+// description, that does not currently fit gets a retriable error.
 #pragma once
 
 #include <atomic>
@@ -42,7 +43,7 @@ class ResponseBudget {
  public:
   static constexpr ErrorCode too_large = ErrorCode::message_too_large;
   static constexpr ErrorCode retry_later = ErrorCode::coordinator_load_in_progress;
-  // Every response may use this much, even if the pool is exhausted.
+  // Every response may use this much memory, even if the pool is exhausted.
   static constexpr size_t allowance_bytes = 16 << 10;
 
   explicit ResponseBudget(ResponsePool& pool) : pool_(pool) {}
@@ -55,7 +56,7 @@ class ResponseBudget {
   [[nodiscard]] ErrorCode reserve_entry(size_t bytes) { return reserve(bytes, bytes_ + bytes); }
   [[nodiscard]] static const char* explain(ErrorCode error);
 
-  // Measures a part while it is built. Without a budget, everything fits.
+  // Measures the memory of a response part while the part is being built. A null budget imposes no limit.
   class Part {
    public:
     explicit Part(ResponseBudget* budget) : budget_(budget) {}
@@ -66,7 +67,8 @@ class ResponseBudget {
     }
     // Like reserve_part(). Call only once.
     [[nodiscard]] ErrorCode reserve() { return budget_ == nullptr ? ErrorCode::none : budget_->reserve_part(bytes_); }
-    // Returns the description of a group if it fits, and otherwise only its id and the error.
+    // Reserves memory for a group description and returns the description. If the reservation fails, returns an entry
+    // with only the group id and the error.
     template <class Group>
     [[nodiscard]] Group finish(Group description) {
       const ErrorCode error = reserve();

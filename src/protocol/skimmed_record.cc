@@ -10,7 +10,8 @@ namespace moldau::protocol {
 
 namespace {
 
-// The rest of a record, read field by field from the stream. Stops at the first error.
+// Reads the part of a record after its length prefix from the decompressed stream, field by field. Stops at the first
+// error.
 class RecordBody {
  public:
   RecordBody(DecompressedBytes& bytes, size_t size) : bytes_(bytes), remaining_(size) {}
@@ -157,7 +158,8 @@ std::optional<SkimmedRecord> skim_record(ByteView& rest) {
 }
 
 result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t max_record_bytes) {
-  // Fast path: most records fit entirely in the window. All others, including malformed ones, are read field by field.
+  // Fast path: most records fit entirely in the decompression window. Other records, including malformed records, are
+  // read field by field.
   MOLDAU_TRY(const ByteView window, bytes.peek(1));
   const ByteView allowed = window.first(std::min(window.size(), static_cast<size_t>(std::max(max_record_bytes, 0))));
   ByteView rest = allowed;
@@ -180,7 +182,7 @@ result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t 
     if (!body.skip_nullable()) body.set_error("a record has a header without a key");
     body.skip_nullable();
   }
-  if (body.remaining() != 0) body.set_error("a record is longer than its fields");
+  if (body.remaining() != 0) body.set_error("a record has extra bytes after its last field");
   if (body.failed()) return fail(BatchError(body.error()));
   return record;
 }

@@ -1,5 +1,6 @@
-// Skims records for validation: reads the fields that it checks and skips key, value and headers. A record in a
-// compressed stream then needs no memory, whatever its size, and uncompressed batches are scanned as fast as possible.
+// Partial record parsing for batch validation: reads only the fields that validation checks, and skips the key, value
+// and headers. A record in a compressed stream then needs no memory, whatever its size, and uncompressed batches are
+// scanned as fast as possible. Kafka's equivalent is PartialDefaultRecord.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +19,12 @@ struct SkimmedRecord {
   bool has_key = false;
 };
 
-// Advances `rest` past its first record. Returns null if read_record would reject it; call that for the reason.
+// Parses the first record of `rest` and advances `rest` past that record. Returns null if the record is malformed;
+// read_record() reports the reason.
 [[nodiscard]] std::optional<SkimmedRecord> skim_record(ByteView& rest);
 
-// Skips the next record, applying the same format checks as read_record. Rejects records larger than
-// `max_record_bytes`.
+// Parses the next record of a compressed batch, applying the same format checks as read_record. Rejects records larger
+// than `max_record_bytes`.
 [[nodiscard]] result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t max_record_bytes);
 
 }  // namespace moldau::protocol

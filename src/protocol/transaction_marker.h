@@ -1,5 +1,5 @@
 // The control batch that ends a transaction in one partition (KIP-98). The transaction coordinator sends
-// WriteTxnMarkers to have each partition leader append one.
+// WriteTxnMarkers to have each partition leader append such a marker.
 #pragma once
 
 #include <cstdint>

@@ -1,12 +1,12 @@
 // Writes Kafka's primitive types, and messages made of them, into its own buffer.
 //
-// Null becomes an empty value in versions where the field is not nullable. Records may be deferred: the writer stores
-// their length and adds the position to splices(), and the sender takes the bytes from a file. A counting writer only
-// computes the size.
+// Null is written as an empty value in versions where the field is not nullable. Records may be deferred: the writer
+// writes only their length and adds the position to splices(), and the record data is later sent from a file. A
+// counting writer only computes the encoded size.
 //
-// Messages echo client input, so an unencodable value is not a programming error. It puts the writer into a failed
-// state instead: later writes are harmless, and take() returns no bytes. Since a valid message or record is never
-// empty, the caller can detect this and fail just that request.
+// Messages echo client input, so an unencodable value is not a programming error. Such a value puts the writer into a
+// failed state: later writes are harmless, and take() returns no bytes. Since a valid message or record is never empty,
+// the caller can detect the failure and fail only the affected request.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ class Writer {
   [[nodiscard]] static Writer counting();
 
   static constexpr size_t max_string_bytes = 0x7fff;
-  static constexpr size_t max_total_bytes = 0x7ffffff0;  // sizes are int32
+  static constexpr size_t max_total_bytes = 0x7ffffff0;  // frame sizes must fit in an int32
   // Whether a string exceeded max_string_bytes or the total size exceeds max_total_bytes.
   [[nodiscard]] bool failed() const { return has_long_string_ || total_size() > max_total_bytes; }
 
@@ -66,9 +66,10 @@ class Writer {
 
   void raw(ByteView data);
 
-  // Discards the written bytes but retains the capacity. Not for a writer with deferred records.
+  // Discards the written bytes but retains the capacity. Must not be called on a writer with deferred records.
   void clear() { size_ = 0; }
-  // Preallocates space for `count` more bytes. Growing by doubling can temporarily use up to three times as much.
+  // Preallocates space for `count` more bytes. Without preallocation, the buffer grows by doubling, which can
+  // temporarily use up to three times the needed memory.
   void reserve(size_t count) {
     if (buffer_.size() - size_ < count) enlarge(count);
   }
@@ -78,16 +79,16 @@ class Writer {
   // Inserts the number of bytes written since `position`, as a varint, before those bytes.
   void insert_size(size_t position);
 
-  // A gap in the buffer, which the sender fills with `bytes` bytes.
+  // A position in the buffer at which `bytes` bytes of deferred records must be inserted when the message is sent.
   struct Splice {
     size_t position = 0;
     uint32_t bytes = 0;
   };
   [[nodiscard]] const std::vector<Splice>& splices() const { return splices_; }
-  [[nodiscard]] size_t size() const { return size_; }                          // of the buffer
+  [[nodiscard]] size_t size() const { return size_; }                          // bytes written to the buffer
   [[nodiscard]] size_t total_size() const { return size_ + deferred_bytes_; }  // including deferred records
   [[nodiscard]] ByteView view() const { return ByteView(buffer_).first(size_); }
-  // Empty if the writer has failed.
+  // Moves the written bytes out of the writer. Returns no bytes if the writer has failed.
   [[nodiscard]] Bytes take();
 
  private:
@@ -95,7 +96,7 @@ class Writer {
   void number(Number value) {
     if (std::byte* to = grow(sizeof value)) store_be(to, value);
   }
-  // Extends the written part by `count` bytes; returns null in a counting writer.
+  // Appends `count` bytes and returns a pointer to them; returns null in a counting writer.
   std::byte* grow(size_t count) {
     if (is_counting_) [[unlikely]] {
       size_ += count;
@@ -119,8 +120,8 @@ class Writer {
   std::vector<Splice> splices_;
 };
 
-// Writes a struct's tagged fields in order of their tags, as KIP-482 requires: merges the known fields with the unknown
-// ones that were kept.
+// Writes a struct's tagged fields in ascending tag order, as KIP-482 requires, by merging the known fields with the
+// unknown fields preserved from decoding.
 class TaggedFieldMerge {
  public:
   TaggedFieldMerge(Writer& writer, const std::vector<TaggedField>& unknown) : writer_(writer), unknown_(unknown) {}
@@ -169,7 +170,7 @@ template <class Message>
   return writer.total_size();
 }
 
-// Empty if the message cannot be encoded.
+// Encodes the message body into a new buffer. Returns no bytes if the message cannot be encoded.
 template <class Message>
 [[nodiscard]] Bytes encode_to_bytes(const Message& message, int16_t version) {
   Writer writer;

@@ -31,7 +31,7 @@ struct MessageType {
   // Decodes and re-encodes a message.
   [[nodiscard]] result<Bytes, DecodeError> recode(Reader& reader, int16_t version) const;
   [[nodiscard]] result<boost::json::value, DecodeError> decode_to_json(Reader& reader, int16_t version) const;
-  // The error identifies the invalid field.
+  // Encodes a message from its JSON form. On failure, the error identifies the invalid field.
   [[nodiscard]] result<Bytes, std::string> encode_from_json(const boost::json::value& json, int16_t version) const;
 
   // Type-erased access to the message struct, for the methods above; see value_type.h.
@@ -51,11 +51,11 @@ struct ListedMessageType {
 
 // The types that are stored in logs: metadata, coordinator and control records.
 [[nodiscard]] std::span<const ListedMessageType> record_types();
-// All types. Defined in the moldau_protocol_json library, which the main binary does not link because it is slow to
-// compile.
+// All message types. Defined in the moldau_protocol_json library, which is slow to compile and therefore not linked
+// into the main binary.
 [[nodiscard]] std::span<const ListedMessageType> message_types();
 
-// These return null if there is no such type.
+// Look up a message type by name, or by kind and key. Both return null if there is no such type.
 [[nodiscard]] const MessageType* find_message_type(std::string_view name,
                                                    std::span<const ListedMessageType> types = message_types());
 [[nodiscard]] const MessageType* find_message_type(MessageKind kind, int16_t key,

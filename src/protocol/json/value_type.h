@@ -62,7 +62,7 @@ struct ValueType {
   const ValueType* element = nullptr;
   size_t element_bytes = 0;
   Elements (*elements)(const void* value) = nullptr;
-  // Replaces the contents with `count` default elements; returns the first.
+  // Replaces the contents with `count` default elements, and returns a pointer to the first element.
   void* (*reset_elements)(void* value, size_t count) = nullptr;
 };
 
@@ -84,7 +84,7 @@ class JsonInput {
   std::deque<Bytes> record_buffers_;
 };
 
-// The descriptor for each possible field type. The generated sources define those for structs.
+// The descriptor for each possible field type. The generated sources define the descriptors for structs.
 template <class Value>
 extern const ValueType value_type;
 
