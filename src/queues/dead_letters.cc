@@ -129,8 +129,8 @@ protocol::HeadersBuilder dead_letter_headers(const std::string& group, const rep
 }
 
 // Builds about `max_bytes` of dead letters for the records in `bytes`, starting at `next_offset`, and advances
-// `next_offset` past the last. They are stamped with `now_ms`, because with an old record's timestamp, retention could
-// delete them immediately.
+// `next_offset` past the last record included. The dead letters get the timestamp `now_ms`, because with an old
+// record's timestamp, retention could delete them immediately.
 result<protocol::BatchBuilder, std::string> build_dead_letters(ByteView bytes, const Destination& target,
                                                                const std::string& group,
                                                                const replicas::Partition& source,
@@ -205,7 +205,7 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
                                records.first_offset, protocol::error_name(read.error)));
   Bytes bytes(read.size_bytes);
   const auto bytes_read = co_await read.file->read_at(read.position, bytes);
-  if (!bytes_read) co_return fail(std::string("cannot read the records"));
+  if (!bytes_read) co_return fail(std::string("I/O error while reading the source records"));
   for (size_t max_bytes = max_dead_letter_batch_bytes;; max_bytes /= 4) {
     int64_t next = records.first_offset;
     std::optional<result<protocol::BatchBuilder, std::string>> built;
@@ -215,7 +215,8 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
                                  now_ms, next);
     });
     MOLDAU_CO_TRY(protocol::BatchBuilder builder, std::move(*built));
-    if (next == records.first_offset) co_return fail(std::string("the records cannot be read"));
+    if (next == records.first_offset)
+      co_return fail(std::string("found no readable batch containing the source records"));
     next = std::min(next, records.last_offset + 1);
     const int count = static_cast<int>(builder.count());
     if (count == 0) co_return next;  // the records were compacted away

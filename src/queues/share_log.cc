@@ -18,10 +18,10 @@ uint64_t hash_of_key(ByteView key) {
   return std::max<uint64_t>(hasher(key).high, share::no_key + 1);
 }
 
-// Per read. A small compressed batch may contain millions of records.
+// Limits the records decoded per read, because a small compressed batch may contain millions of records.
 static constexpr int64_t max_examined_records = 50'000;
 
-// The records from `first` to `last` of a batch.
+// Returns the offset and key hash of each record in the batch with an offset from `first` to `last`.
 static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHeader& header, ByteView batch,
                                                  int64_t first, int64_t last, size_t max_record_bytes) {
   std::vector<share::ReadRecord> records;
@@ -54,8 +54,8 @@ struct OffsetRun {
 };
 }  // namespace
 
-// Splits the offsets of a batch delivered by a schedule topic into expired and unexpired runs. Unparsable records count
-// as readable, so that a member sees the error.
+// Splits a batch that a schedule topic delivered into offset ranges of expired and unexpired records. Unparsable
+// records count as deliverable, so that a member sees the error.
 static std::vector<OffsetRun> runs_by_expiry(ByteView batch, int64_t now_ms, size_t max_bytes) {
   protocol::RecordIterator records(batch, max_bytes);
   const int64_t last = records.header().last_offset().value();
@@ -76,8 +76,8 @@ static std::vector<OffsetRun> runs_by_expiry(ByteView batch, int64_t now_ms, siz
   return runs;
 }
 
-// Adds a batch's metadata to `batches`. `entry` holds its offsets, file position and aborted flag. `expiry_now_ms` is
-// null if its records cannot expire.
+// Adds a batch's metadata to `batches`. `entry` holds the batch's offsets, file position and aborted flag.
+// `expiry_now_ms` is null if the batch's records cannot expire.
 static void examine_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
                           const ShareReadOptions& options, std::optional<int64_t> expiry_now_ms,
                           size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
@@ -106,7 +106,8 @@ static void examine_batch(const protocol::RecordBatchHeader& header, ByteView by
   batches.push_back(std::move(entry));
 }
 
-// The header of a compressed message of magic 0 or 1 has only the offset of its last record.
+// Like add_batch_metadata(), for magic 0 and 1. The header of a compressed message has only the offset of its last
+// record, so the message must be decoded to find its first offset.
 static void examine_legacy_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch entry,
                                  const ShareReadOptions& options, size_t max_bytes,
                                  std::vector<share::ReadBatch>& batches) {
@@ -219,7 +220,7 @@ uint64_t ShareFetchBatches::range_bytes() const {
 }
 
 void ShareFetchBatches::add(const ShareLogSlice& part, std::span<const share::AcquiredRange> acquired) {
-  size_t budget_bytes = 4 << 20;  // bounded, because this runs on the shard
+  size_t budget_bytes = 4 << 20;  // limit decompression, because it blocks the shard
   for (const share::ReadBatch& batch : part.batches) {
     while (!acquired.empty() && acquired.front().last_offset < batch.first_offset) acquired = acquired.subspan(1);
     int64_t count = 0;
@@ -234,7 +235,7 @@ void ShareFetchBatches::add(const ShareLogSlice& part, std::span<const share::Ac
                      budget_bytes, rebuilt))
       continue;
     FileRange* const previous = ranges.empty() ? nullptr : &ranges.back();
-    // The batch was split into several runs, and an earlier run has already added it.
+    // The batch was split into several offset ranges, and was already added for an earlier range.
     if (previous != nullptr && previous->file == part.file &&
         previous->position + previous->size_bytes == batch.end_position)
       continue;

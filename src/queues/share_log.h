@@ -8,7 +8,8 @@
 
 namespace moldau::queues {
 
-// This hash is persisted in share-partition state, so it must never change. See share::ReadRecord.
+// Hashes a record key for key-ordered delivery. The hash is persisted in share-partition state, so this function must
+// never change. See share::ReadRecord.
 [[nodiscard]] uint64_t hash_of_key(ByteView key);
 
 struct ShareLogSlice {
@@ -18,20 +19,22 @@ struct ShareLogSlice {
   Bytes bytes;  // the batch bytes, if needs_keys was set
 };
 struct ShareReadOptions {
-  int64_t from = 0;  // offset
+  int64_t from = 0;  // the first offset to read
   uint64_t max_bytes = 0;
-  int64_t max_records = INT64_MAX;  // approximate; a client may request megabytes but only a few hundred records
-  bool reads_committed = false;     // marks the batches of aborted transactions
-  bool needs_keys = false;          // also lists each batch's records, which requires decompression
+  // An approximate limit. A client may request megabytes but only a few hundred records.
+  int64_t max_records = INT64_MAX;
+  bool reads_committed = false;  // mark the batches of aborted transactions as undeliverable
+  bool needs_keys = false;       // also lists each batch's records, which requires decompression
 };
-// Any offset between `from` and the end of the last batch that the result omits is never delivered.
+// Reads batches starting at `options.from`. If the result omits an offset between there and the end of its last batch,
+// that offset has no record to deliver.
 [[nodiscard]] runtime::task<ShareLogSlice> read_share_log(replicas::Partition& partition, ShareReadOptions options);
 
-// The record batches sent to a member, which may process only the acquired records in them. File ranges are interleaved
-// with batches that were rebuilt for this member.
+// The record batches of a ShareFetch response. They may include records that the member has not acquired and must
+// ignore. File ranges are interleaved with batches that were rebuilt for this member.
 struct ShareFetchBatches {
   struct FileRange {
-    size_t after_bytes = 0;  // position in `rebuilt`
+    size_t after_bytes = 0;  // the position in `rebuilt` at which this range is inserted
     runtime::FilePtr file;
     uint64_t position = 0;
     uint64_t size_bytes = 0;
@@ -41,8 +44,8 @@ struct ShareFetchBatches {
 
   [[nodiscard]] uint64_t range_bytes() const;
   [[nodiscard]] uint64_t size_bytes() const { return rebuilt.size() + range_bytes(); }
-  // Adds the batches of `part` that contain acquired records. A batch with few acquired records is rebuilt from just
-  // those; otherwise the whole batch might be sent once per record.
+  // Adds the batches of `slice` that contain acquired records. A batch with few acquired records is rebuilt from just
+  // those records; otherwise the whole batch might be sent once per record.
   void add(const ShareLogSlice& part, std::span<const share::AcquiredRange> acquired);
 };
 

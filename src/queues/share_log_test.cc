@@ -9,7 +9,7 @@ namespace {
 
 TEST(ShareLog, key_hash_is_stable) { EXPECT_EQ(hash_of_key(as_bytes("order 4711")), 0x2412050884ccf9aaU); }
 
-// Otherwise a batch with many records for one key would be sent once per record.
+// Without rebuilding, a batch with many records for one key would be sent once per record.
 TEST(ShareLog, rebuilds_a_batch_with_few_acquired_records) {
   protocol::BatchBuilder builder({.codec = protocol::Codec::lz4, .base_offset = Offset(100)});
   for (int i = 0; i < 10; ++i)

@@ -12,9 +12,10 @@ using protocol::ErrorCode;
 using runtime::task;
 using share::ShareError;
 
-// Log bytes scanned between two checks for deliverable records.
+// With key-ordered delivery, the number of log bytes scanned between two checks for deliverable records.
 static constexpr uint64_t key_scan_bytes = 128 << 10;
-static constexpr int max_empty_scans = 8;  // before returning the records acquired so far
+// After this many consecutive scans acquire nothing, a fetch returns the records acquired so far.
+static constexpr int max_empty_scans = 8;
 
 static int64_t shard_now_ms() { return runtime::Shard::current().now_us() / 1000; }
 
@@ -52,7 +53,8 @@ task<ShareError> ShareReader::load() {
     co_return ShareError{ErrorCode::coordinator_not_available, {}};
   share::StateResult response = co_await coordinators_.send(share::ReadState{key(), leader_epoch_});
   if (response.error == ErrorCode::invalid_request) {
-    // The group coordinator should have initialized the state before assigning the partition.
+    // The state is uninitialized. The group coordinator should have initialized it before assigning the partition, so
+    // do that here instead.
     if (alarm >= AlarmLevel::no_new_ids) co_return ShareError{ErrorCode::coordinator_not_available, {}};
     response = co_await coordinators_.send(share::InitializeState{key(), 0, share::no_start_offset});
     if (response.error == ErrorCode::none)
@@ -62,7 +64,8 @@ task<ShareError> ShareReader::load() {
   if (response.error == ErrorCode::none && state.start_offset < 0) {
     const auto first = co_await initial_start_offset(settings_().auto_offset_reset);
     if (!first) co_return ShareError{first.error(), {}};
-    // Persist the start offset before delivering any record, or the group could start elsewhere after a crash.
+    // Persist the start offset before delivering any record. Otherwise share.auto.offset.reset could select a different
+    // start offset after a crash.
     state.start_offset = *first;
     response = co_await coordinators_.send(share::WriteState{
         .key = key(),
@@ -144,8 +147,8 @@ task<void> ShareReader::persist_changes() {
   is_persisting_ = false;
 }
 
-// Archiving records stay in flight until their dead letters are written, so that a broken dead-letter topic loses
-// nothing.
+// Records in the archiving state stay in flight until their dead letters are written, so that no record is lost if the
+// dead-letter topic is unavailable.
 task<void> ShareReader::send_dead_letters() {
   constexpr int64_t min_backoff_ms = 100, max_backoff_ms = 30'000;
   is_sending_dead_letters_ = true;
@@ -186,7 +189,8 @@ void ShareReader::fire_watches() {
 task<ShareReadResult> ShareReader::read(share::HolderPtr holder, share::AcquireOptions options, uint64_t max_bytes,
                                         std::shared_ptr<replicas::FetchWatch> watch) {
   if (ShareError status = co_await load(); status.error != ErrorCode::none) {
-    // This error is fatal for the Java consumer, whereas an empty response makes it fetch again.
+    // COORDINATOR_NOT_AVAILABLE is fatal for the Java consumer, so return an empty response, which makes the consumer
+    // fetch again.
     if (status.error == ErrorCode::coordinator_not_available) co_return ShareReadResult{};
     co_return ShareReadResult{.error = status.error, .message = std::move(status.message)};
   }
@@ -203,7 +207,8 @@ task<ShareReadResult> ShareReader::read(share::HolderPtr holder, share::AcquireO
     const Settings settings = settings_();
     const int64_t load = load_count_;
     if (state_->advance_log_start(partition_->log().log_start_offset().value())) {
-      schedule_persist();  // records blocked by the deleted records become available once this is persisted
+      // Records that the deleted records were blocking become available once the new start offset is persisted.
+      schedule_persist();
       continue;
     }
     const bool needs_keys = state_->needs_keys(settings.limits);
@@ -230,12 +235,12 @@ task<ShareReadResult> ShareReader::read(share::HolderPtr holder, share::AcquireO
     if (!needs_keys) {
       state_->skip_missing(*from, part.batches);
       result.acquired = state_->acquire(holder, part.batches, options, settings.limits, shard_now_ms());
-      schedule_persist();  // the skipped offsets
+      schedule_persist();  // persist any skipped offsets
       result.batches.add(part, result.acquired);
       if (!result.acquired.empty() || state_->next_offset(settings.limits) == from) co_return result;
       continue;
     }
-    // Deliverable records can be far apart.
+    // With key-ordered delivery, deliverable records can be far apart, so one fetch may need several scans.
     const bool may_have_more = state_->acquire_in_order(holder, *from, part.batches, options, settings.limits,
                                                         shard_now_ms(), result.acquired);
     schedule_persist();
@@ -284,7 +289,8 @@ void ShareReader::release_connection(uint64_t connection, bool was_sent) {
 void ShareReader::arm_timer() {
   runtime::Shard& shard = runtime::Shard::current();
   const std::optional<int64_t> deadline_ms = is_stopped_ || !state_ ? std::nullopt : state_->next_deadline();
-  if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;  // its tick re-arms it
+  // Keep a timer that fires no later than the new deadline; on_timer() then re-arms it.
+  if (timer_ != runtime::no_timer && deadline_ms && *deadline_ms >= timer_deadline_ms_) return;
   if (timer_ != runtime::no_timer) shard.cancel(std::exchange(timer_, runtime::no_timer));
   if (!deadline_ms) return;
   timer_deadline_ms_ = *deadline_ms;

@@ -1,8 +1,8 @@
 // ShareReader: serves one share group's fetches and acknowledgements for one partition that this node leads (KIP-932).
 //
-// It performs the I/O for a share::SharePartition: it reads the log for members, persists the state through the share
-// coordinator, and expires acquisition locks. It lives on the partition's owning shard for one leader epoch. Callers
-// must hold a shared_ptr, because the epoch may end during a call.
+// The reader performs the I/O for a share::SharePartition: it reads the log for members, persists the state through the
+// share coordinator, and expires acquisition locks. It lives on the partition's owning shard for one leader epoch.
+// Callers must hold a shared_ptr, because the epoch may end during a call.
 #pragma once
 
 #include <functional>
@@ -95,7 +95,7 @@ class ShareReader {
   int64_t load_count_ = 0;                               // number of times `state_` was loaded
   int32_t state_epoch_ = 0;
   runtime::Mutex loading_;
-  runtime::Mutex reading_;  // concurrent fetches would read the same records
+  runtime::Mutex reading_;  // serializes fetches, which would otherwise read the same records
   std::multimap<share::WriteId, Waiter*> waiters_;
   std::vector<std::shared_ptr<replicas::FetchWatch>> watches_;
   bool is_persisting_ = false;

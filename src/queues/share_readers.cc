@@ -143,7 +143,8 @@ task<std::vector<MetricFamily>> ShareReaders::collect_metrics() {
       const share::SharePartition* const records = reader->share_partition();
       if (records == nullptr) continue;
       replicas::Partition& partition = reader->partition();
-      // Two samples, each copied several times during serialization.
+      // Estimate the memory for this partition's two metric samples, each of which is copied several times during
+      // serialization.
       bytes += 2 * (1000 + 4 * (key.group.size() + partition.topic().size()));
       if (bytes > max_bytes) break;
       found.push_back(

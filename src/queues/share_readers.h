@@ -1,7 +1,7 @@
 // ShareReaders: manages the share-partitions that this node leads (KIP-932). There is one ShareReader per group and
 // partition, created on first use.
 //
-// Owned by the node. Call stop() before it is destroyed.
+// Owned by the node. Call stop() before destroying this object.
 #pragma once
 
 #include <atomic>
@@ -38,8 +38,8 @@ class ShareReaders final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<void> on_member_start(std::string group);
   // Releases the acquisition locks of a departing member.
   [[nodiscard]] runtime::task<void> release_member(std::string group, std::string member);
-  // Releases, in the background, all records acquired over a closed connection. `was_sent` is whether members may have
-  // received them.
+  // Releases, in the background, all records acquired over a closed connection. `was_sent` indicates whether the member
+  // may have received the records; if not, the delivery is not counted.
   void connection_closed(uint64_t connection, bool was_sent = true);
 
   // Collects metrics for a scrape.
@@ -58,7 +58,7 @@ class ShareReaders final : public replicas::Subscriber {
  private:
   struct ShardReaders {
     ByKey readers;
-    size_t eviction_threshold = 1'000;  // above this, idle readers are evicted
+    size_t eviction_threshold = 1'000;  // idle readers are evicted once there are this many readers
     runtime::Scope background;          // stops old readers without delaying metadata updates, and releases locks
   };
   static void remove_idle(ShardReaders& local);

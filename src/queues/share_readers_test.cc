@@ -282,7 +282,7 @@ TEST(ShareReaders, added_partition_starts_at_offset_zero) {
     topic.count = 2;
     topic.assignments.reset();
     EXPECT_EQ((co_await broker.send<CreatePartitionsResponse>(add)).results.at(0).error_code, ErrorCode::none);
-    co_await member.join();  // until it has the new assignment
+    co_await member.join();  // heartbeat until the member receives the new assignment
     DescribeShareGroupOffsetsRequest describe;
     describe.groups.emplace_back().group_id = "g";
     describe.groups.back().topics.reset();
@@ -327,7 +327,7 @@ TEST(ShareReaders, offsets_can_be_reset) {
   server::with_broker(scenario, 2, few_partitions);
 }
 
-// Kafka would drop the record if the topic were missing.
+// The dead-letter topic does not exist at first. Kafka would drop the rejected record in that case.
 TEST(ShareReaders, rejected_records_stay_in_flight_until_dead_lettered) {
   const server::Scenario scenario = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
@@ -468,7 +468,7 @@ TEST(ShareReaders, closed_connection_holds_no_locks) {
   server::with_broker(scenario, 2, few_partitions);
 }
 
-// Accepted records are never redelivered, and all other records are.
+// After the power loss, all records except the accepted records are redelivered.
 TEST(ShareReaders, records_and_acknowledgements_survive_a_power_loss) {
   for (const int64_t delay_us : {0, 100, 1000}) {
     Machine machine;
