@@ -58,7 +58,7 @@ task<Status> ActiveController::lead() {
   }
   if (!is_leader_in(epoch)) co_return Status{};
   is_active_ = true;
-  task<void> fencing = handle_broker_failures();  // a broker often fails with the previous active controller
+  task<void> fencing = handle_broker_failures();  // a broker often crashes together with the previous active controller
   if (!MOLDAU_MUTANT("predecessor-fenced-late")) background_.spawn(std::move(fencing));
   start_periodic_work();
   co_return Status{};
@@ -66,7 +66,8 @@ task<Status> ActiveController::lead() {
 
 task<void> ActiveController::step_down() {
   is_active_ = false;
-  // Wake up pending commits, which can no longer succeed. They may include the first batch of the epoch.
+  // Wake the tasks that are waiting for a commit, which can no longer succeed in this epoch. These may include lead(),
+  // which waits for the first batch of the epoch.
   progress_.notify_all();
   followers_.wake();
   if (const auto work = std::exchange(work_, nullptr)) co_await work->stop();
@@ -111,7 +112,7 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make_batch
 task<ErrorCode> ActiveController::await_commit(LeaderEpoch epoch, Offset end) {
   ++awaiting_commit_;
   while (is_leader_in(epoch) && quorum_.high_watermark() < end) co_await progress_.wait();
-  if (--awaiting_commit_ == 0 && has_failed_) progress_.notify_all();  // for stop()
+  if (--awaiting_commit_ == 0 && has_failed_) progress_.notify_all();  // stop() waits for the last commit waiter
   if (!is_leader_in(epoch)) co_return ErrorCode::not_controller;
   const Status committed = state_.commit(quorum_.high_watermark());
   MOLDAU_ASSERT_MSG(committed.has_value(), "cannot commit a record that the controller has already replayed");
@@ -153,9 +154,9 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, const metadata::Meta
                 MakeBatch([this, encoded = std::move(values)] { return quorum_.append(encoded, wall_clock_ms()); }));
 }
 
-// The controller requests a kraft.version upgrade with a FeatureLevelRecord, but the log stores it in control records,
-// along with the voter set (KIP-853). A NoOpRecord replaces the FeatureLevelRecord so that an image with the new level
-// is still published.
+// The controller requests a kraft.version upgrade with a FeatureLevelRecord, but the log stores kraft.version in
+// control records, along with the voter set (KIP-853). A NoOpRecord replaces the FeatureLevelRecord so that an image
+// with the new level is still published.
 task<ErrorCode> ActiveController::upgrade_kraft_version(metadata::MetadataRecords& records) {
   const auto upgrade_record = std::ranges::find_if(records, [](const metadata::MetadataRecord& record) {
     const auto* feature = std::get_if<protocol::FeatureLevelRecord>(&record.message);
@@ -182,14 +183,15 @@ task<ErrorCode> ActiveController::change(int16_t version, WaitUntil until, const
   Offset required_end{0};
   {
     const runtime::Mutex::Guard guard = co_await operation_mutex_.lock();
-    // Back-to-back large requests must not starve quorum elections.
+    // Yield, or back-to-back large requests would starve the Raft election logic that runs on the same shard.
     if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
     records = operation(state_.controller(), {.version = version,
                                               .now_ms = runtime::Shard::current().now_ms(),
                                               .next_offset = quorum_.history().end(),
                                               .local_applied_offset = state_.publisher().applied_offset(),
                                               .kraft_upgrade_error = quorum_.upgrade_error()});
-    // The operation runs even on a standby: it builds the response entries in which the caller sets this error.
+    // Checked only after the operation has run, because the operation builds the response entries in which the caller
+    // reports NOT_CONTROLLER.
     if (!is_active_) co_return ErrorCode::not_controller;
     epoch = quorum_.epoch();
     error = co_await upgrade_kraft_version(records);

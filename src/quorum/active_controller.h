@@ -1,11 +1,11 @@
 // ActiveController: the controller of the node that leads the metadata quorum.
 //
 // Runs on the quorum shard; other shards reach it through the ControllerChannel. Every change takes the same path: the
-// controller turns a request into records, they are flushed to the local __cluster_metadata-0 as one batch, and the
-// controller replays them. It then handles the next request while the other voters replicate the batch. Once a majority
-// has the batch, the MetadataPublisher delivers the new image to every shard, and only then does a client of this node
-// get its response. Other nodes get their responses as soon as the batch is committed, because they replay the log
-// independently.
+// controller turns a request into records, flushes the records to the local __cluster_metadata-0 as one batch, and
+// replays them. The controller then handles the next request while the other voters replicate the batch. Once a
+// majority has the batch, the MetadataPublisher delivers the new image to every shard, and only then does a client of
+// this node get its response. Other nodes get their responses as soon as the batch is committed, because they replay
+// the log independently.
 #pragma once
 
 #include <atomic>
@@ -23,12 +23,12 @@
 
 namespace moldau::quorum {
 
-// The stage that a change must reach before it completes.
+// The stage that a metadata change must reach before ActiveController::change() returns.
 enum class WaitUntil : uint8_t {
   committed,
   visible_locally,
   applied_locally,
-  applied_locally_or_timeout,  // for requests from other nodes, which a slow local data disk must not block
+  applied_locally_or_timeout,  // for requests from other nodes, so that a slow local data disk cannot block them
 };
 
 class ActiveController {
@@ -55,7 +55,7 @@ class ActiveController {
   // not_controller if this node is not the leader or loses leadership, in which case the change may still take effect.
   [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, WaitUntil until,
                                                           const WriteOperation& operation);
-  // For use within a WriteOperation; see metadata_limits.h.
+  // Returns an error message if `records` would exceed a limit in metadata_limits.h. Call from within a WriteOperation.
   [[nodiscard]] std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& records) const;
 
   // Changes the voter set (KIP-853). `operation` receives the current voters and returns the new voters or an error.
@@ -88,7 +88,7 @@ class ActiveController {
   // Appends the batch from `make_batch`, and returns once it is committed.
   using MakeBatch = std::function<result<Bytes, std::string>()>;
   [[nodiscard]] runtime::task<protocol::ErrorCode> write(const MakeBatch& make_batch);
-  // The first half of write(): flushes the batch locally and makes it visible to the next operation.
+  // The first half of write(): flushes the batch locally and replays it, so that the next operation sees its effect.
   [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, MakeBatch make_batch);
   [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, const metadata::MetadataRecords& records);
   // The second half of write(): waits until all records below `end` are committed in this epoch.
@@ -110,11 +110,11 @@ class ActiveController {
   runtime::Environment& environment_;
   FollowerFetches followers_;
   BrokerWatch broker_watch_;
-  std::unique_ptr<runtime::PeriodicWork> work_;  // null unless active
+  std::unique_ptr<runtime::PeriodicWork> work_;  // null unless this controller is active
   runtime::Scope background_;
-  runtime::Mutex operation_mutex_;                           // serializes operations
-  runtime::Signal progress_;                                 // the high watermark advanced or the epoch ended
-  int awaiting_commit_ = 0;                                  // number of changes
+  runtime::Mutex operation_mutex_;  // serializes operations
+  runtime::Signal progress_;        // notified when the high watermark advances or the epoch ends
+  int awaiting_commit_ = 0;         // number of tasks in await_commit()
   std::optional<controller::IsolatedBroker> last_isolated_;  // avoids duplicate log messages
   std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;

@@ -78,8 +78,9 @@ task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<WatchedBroker> broker)
   }
 }
 
-// A TLS or SASL listener closes an unauthenticated idle connection within 30 seconds. As long as each connection is
-// opened before the previous one closes, both lead to the same process.
+// Replaces the connection periodically, because a TLS or SASL listener closes an unauthenticated connection within 30
+// seconds, which would look like a broker failure. The new connection is opened before the old connection is closed,
+// which proves that both lead to the same broker process.
 task<void> BrokerWatch::renew(std::shared_ptr<WatchedBroker> broker) {
   while (!broker->is_canceled) {
     const int64_t until_us = runtime::Shard::current().now_us() + renewal_ms * 1000;
@@ -87,7 +88,7 @@ task<void> BrokerWatch::renew(std::shared_ptr<WatchedBroker> broker) {
       (void)co_await stop_requested_.wait_until(until_us);
     if (broker->is_canceled || broker->connection == nullptr) continue;
     auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
-    co_await runtime::yield();  // the previous connection may have closed at the same time
+    co_await runtime::yield();  // let watch() notice if the old connection closed in the meantime
     if (!opened || broker->is_canceled || broker->connection == nullptr) continue;
     broker->next = std::move(*opened);
     broker->connection->close();

@@ -37,7 +37,7 @@ metadata::MetadataImage image_with(int64_t epoch) {
   return image;
 }
 
-TEST(BrokerWatch, distinguishes_closed_connection_from_dead_process) {
+TEST(BrokerMonitor, distinguishes_closed_connection_from_dead_process) {
   runtime::simulated::World world(1);
   world.wire().faults.powered_off = 0;
   runtime::simulated::Node& broker = world.add_node("broker");
@@ -61,14 +61,14 @@ TEST(BrokerWatch, distinguishes_closed_connection_from_dead_process) {
     EXPECT_EQ(watch.state_of(7, 6), State::unknown) << "a different incarnation";
     watch.update(image_with(6));
     co_await runtime::sleep_ms(1000);
-    EXPECT_EQ(watch.state_of(7, 6), State::dead) << "it died before it was reached";
+    EXPECT_EQ(watch.state_of(7, 6), State::dead) << "the new incarnation exited before the monitor could connect";
     co_await watch.stop();
     done = true;
   });
   EXPECT_TRUE(world.run_until([&] { return done; }, 60 * second_us));
 }
 
-// Mimics a listener that requires authentication.
+// Closes each connection after 30 seconds, as a TLS or SASL listener does if the client does not authenticate.
 task<void> accept_for_thirty_seconds(Environment& environment) {
   std::deque<std::shared_ptr<runtime::Connection>> connections;
   runtime::Shard& shard = runtime::Shard::current();
@@ -81,7 +81,7 @@ task<void> accept_for_thirty_seconds(Environment& environment) {
   co_await runtime::sleep_ms(3'600'000);
 }
 
-TEST(BrokerWatch, idle_connection_timeout_is_not_a_broker_failure) {
+TEST(BrokerMonitor, idle_connection_timeout_is_not_a_broker_failure) {
   runtime::simulated::World world(1);
   world.wire().faults.powered_off = 0;
   world.boot(world.add_node("broker"), accept_for_thirty_seconds);

@@ -76,7 +76,7 @@ void ControllerChannel::wake_fetches() {
 
 // --- forwarding ---
 
-// Kafka's default format: an int16 version, then the message.
+// Serializes the principal as Kafka's DefaultKafkaPrincipalBuilder does: an int16 version, then DefaultPrincipalData.
 static Bytes encode_principal(const security::Principal& principal) {
   protocol::DefaultPrincipalData data;
   data.type = principal.type;

@@ -1,7 +1,7 @@
 // ControllerChannel: routes requests from any shard to the active controller, whether local or remote.
 //
-// Owned by the node, which connects it before the first request. The `access` argument proves that a request has passed
-// its gate.
+// Owned by the node, which calls connect() before the first request. The `access` argument proves that a request has
+// passed its gate (authorization check).
 #pragma once
 
 #include <algorithm>
@@ -29,14 +29,14 @@ class ControllerChannel {
  public:
   explicit ControllerChannel(runtime::Environment& environment) : shard_(environment.quorum_shard()) {}
 
-  // Connects the local controller, which may become active.
+  // Attaches this node's controller, which may be active or standby.
   void connect(ActiveController& controller, Voter& voter) {
     controller_ = &controller;
     voter_ = &voter;
   }
-  // Connects the remote controller, in a multi-node cluster.
+  // Attaches the client that reaches controllers on other nodes. Not called in a single-node cluster.
   void connect(RemoteController& controller) { remote_ = &controller; }
-  // Whether the active controller is on another node, in which case client requests for it are forwarded.
+  // Whether the active controller is on another node, in which case clients' admin requests are forwarded to that node.
   [[nodiscard]] bool is_remote() const {
     return remote_ != nullptr && (controller_ == nullptr || !controller_->is_active());
   }
@@ -55,11 +55,12 @@ class ControllerChannel {
   template <class Request>
   using Response = decltype(std::declval<HandlerResult<Request>>().response);
 
-  // Returns once the change is durable and applied on every local shard. Topic deletion waits only until it is visible
-  // to clients, because there may be thousands of files to move. If the metadata log cannot be written, the response
-  // has KAFKA_STORAGE_ERROR and nothing is changed. A remote controller responds once the change is committed; if none
-  // responds, the error is REQUEST_TIMED_OUT and the change may still take effect. `requester` is set for client
-  // requests and must outlive the call.
+  // Sends a request to the active controller. With a local controller, returns once the change is durable and applied
+  // on every local shard. DeleteTopics waits only until the deletion is visible to clients, because there may be
+  // thousands of files to move. If the metadata log cannot be written, the response has KAFKA_STORAGE_ERROR and nothing
+  // is changed. A remote controller responds once the change is committed; if no controller responds, the error is
+  // REQUEST_TIMED_OUT and the change may still take effect. `requester` is set for client requests and must outlive the
+  // call.
   template <class Request>
   [[nodiscard]] runtime::task<Response<Request>> send([[maybe_unused]] security::Authorized access, Request request,
                                                       int16_t version,
@@ -70,14 +71,15 @@ class ControllerChannel {
     if (remote_ == nullptr) return send_local(std::move(request), version, until, requester);
     return send_with_fallback(std::move(request), version, until, requester);
   }
-  // Handles a request from another node on the controller listener. Returns once the change is durable, since that node
-  // replays the metadata log independently. Responds with NOT_CONTROLLER if this node is not the metadata quorum
-  // leader.
+  // Handles a request from another node on the controller listener. Returns as soon as the change is committed, since
+  // the sender replays the metadata log independently. Responds with NOT_CONTROLLER if this node is not the metadata
+  // quorum leader.
   template <class Request>
   [[nodiscard]] runtime::task<Response<Request>> serve([[maybe_unused]] security::Authorized access, Request request,
                                                        int16_t version,
                                                        const controller::Requester* requester = nullptr) {
-    // ACL changes must be applied locally, because this node authorizes the client's next forwarded request.
+    // Wait until an ACL change is applied locally; otherwise this node could authorize the client's next forwarded
+    // request against the old ACLs.
     constexpr bool changes_acls =
         std::is_same_v<Request, protocol::CreateAclsRequest> || std::is_same_v<Request, protocol::DeleteAclsRequest>;
     return send_local(std::move(request), version,
@@ -85,7 +87,8 @@ class ControllerChannel {
   }
 
   // Runs `operation` on the local controller, for requests whose response depends on the principal; `operation` does
-  // the authorization. Completes like send(). Returns `not_controller` if this node is not the metadata quorum leader.
+  // the authorization. Returns once the change is applied on every local shard, or with `not_controller` if this node
+  // is not the metadata quorum leader.
   [[nodiscard]] runtime::task<protocol::ErrorCode> run_locally(int16_t version,
                                                                ActiveController::WriteOperation operation);
 
@@ -106,7 +109,7 @@ class ControllerChannel {
   // header, or the error for the client.
   [[nodiscard]] runtime::task<result<Bytes, protocol::ErrorCode>> forward(ForwardedRequest request);
 
-  // Handles election and voter change requests.
+  // Passes a Raft election request or voter change request to the local Voter.
   template <class Request>
   [[nodiscard]] auto send_to_voter([[maybe_unused]] security::Authorized access, Request request,
                                    std::string listener_name) {
@@ -117,7 +120,7 @@ class ControllerChannel {
                             });
   }
 
-  // Stops retrying all requests to a remote controller `wait_ms` from now.
+  // Sets a deadline, `wait_ms` from now, after which requests to a remote controller are no longer retried.
   void limit_retries(int64_t wait_ms);
 
   // Serves the nodes that replicate the metadata log; see FollowerFetches.
@@ -210,7 +213,7 @@ class ControllerChannel {
         entry = {.name = entry.name, .error_code = error, .error_message = message};
     };
     for_each_entry(response, set_error);
-    // Older versions have only partition-level errors.
+    // Also set the error on each partition: ElectLeaders v0 has no top-level error code.
     if constexpr (std::is_same_v<Response, protocol::ElectLeadersResponse>)
       for (auto& topic : response.replica_election_results) std::ranges::for_each(topic.partition_result, set_error);
     if constexpr (std::is_same_v<Response, protocol::AlterPartitionReassignmentsResponse>)
@@ -219,7 +222,7 @@ class ControllerChannel {
   }
 
   runtime::Shard& shard_;
-  // A single-node cluster sets only the first two; a broker-only node sets only the last.
+  // A single-node cluster sets only controller_ and voter_; a broker-only node sets only remote_.
   ActiveController* controller_ = nullptr;
   Voter* voter_ = nullptr;
   RemoteController* remote_ = nullptr;

@@ -20,10 +20,11 @@ class ControllerConnection {
 
   using ConnectResult = client::client_result<std::shared_ptr<client::BrokerConnection>>;
   [[nodiscard]] runtime::task<ConnectResult> connect_to(raft::Server server);
-  // Closes a connection that may have reached the wrong node, since DNS records and addresses can change.
+  // Closes the current connection so that the next call reconnects. Use when the connection may lead to the wrong node,
+  // since DNS records and addresses can change.
   void drop();
 
-  // Closes the connection permanently and fails in-flight calls. join() waits for its background tasks.
+  // Closes the connection permanently and fails in-flight calls. join() waits for the connection's background tasks.
   void close();
   [[nodiscard]] runtime::task<void> join();
 

@@ -41,9 +41,9 @@ int32_t replica_of(const FetchRequest& request) {
   return request.replica_state.replica_id >= 0 ? request.replica_state.replica_id : request.replica_id;
 }
 
-// Until a new leader has written the first batch of its epoch, a truncation from its time as a follower may still be in
-// progress. A replica that fetched a record about to be truncated would mistake it for the record later committed at
-// that offset.
+// Whether this node has won an election but has not yet written the first batch of its epoch. It must not serve fetches
+// in that state, because a truncation from its time as a follower may still be in progress. A replica that fetched a
+// record about to be truncated would mistake that record for the record later committed at the same offset.
 bool is_leader_elect(const raft::Quorum& quorum) {
   return quorum.elections().role() == raft::Elections::Role::leader &&
          quorum.history().last_epoch() != quorum.epoch() && !MOLDAU_MUTANT("metadata-served-before-epoch-begins");
@@ -67,7 +67,7 @@ ErrorCode FollowerFetches::check_epoch(int32_t leader_epoch) const {
 
 // --- Fetch ---
 
-// Includes the current leader, so that a node can discover it through any controller.
+// Every response identifies the current leader, so that a node can discover the leader through any controller.
 FetchResponse FollowerFetches::make_response(const FetchCaller& caller) const {
   FetchResponse response;
   auto& topic = response.responses.emplace_back();
@@ -123,7 +123,8 @@ task<FileResponse<FetchResponse>> FollowerFetches::read(const FetchRequest& requ
     partition.snapshot_id.epoch = validation.snapshot->epoch.value();
     co_return fetched;
   }
-  // Only after the divergence check: a follower with different records must not count toward the high watermark.
+  // Record the follower's progress only after the divergence check: a follower whose log has diverged must not count
+  // toward the high watermark.
   if (is_first) record_progress(request);
   partition.high_watermark = quorum_.high_watermark().value();
   const auto read =

@@ -1,5 +1,5 @@
-// FollowerFetches: serves the metadata log and its snapshots to voters and observers (KIP-595, KIP-630), and reports
-// their progress to the quorum. On a non-leader, the response identifies the current leader.
+// MetadataFetchHandler: serves the metadata log and its snapshots to voters and observers (KIP-595, KIP-630), and
+// reports their fetch offsets to raft::Quorum. On a non-leader, the response identifies the current leader.
 //
 // Part of the ActiveController; runs on the quorum shard.
 #pragma once
@@ -25,7 +25,7 @@ struct FetchCaller {
   std::shared_ptr<const std::atomic<bool>> is_disconnected;  // set when the connection closes
 };
 
-// A response whose records are a file range.
+// A response whose records are sent directly from `file`, starting at byte `position`.
 template <class Response>
 struct FileResponse {
   Response response;

@@ -48,7 +48,7 @@ task<void> follow(TestBroker& node) {
   EXPECT_LT(runtime::Shard::current().now_us() - before_us, 1'000'000);
 }
 
-TEST(FollowerFetches, serves_whole_log_then_long_polls) { server::with_broker(follow); }
+TEST(MetadataFetchHandler, serves_whole_log_then_long_polls) { server::with_broker(follow); }
 
 // Returns the response's only partition, and checks that the response includes the leader endpoint.
 task<FetchResponse::PartitionData> fetch_partition(Observer& observer, FetchRequest request) {
@@ -84,7 +84,7 @@ task<void> send_invalid_fetches(TestBroker& node) {
   EXPECT_EQ(diverging.epoch, observer.last_epoch.value());
 }
 
-TEST(FollowerFetches, error_responses_include_current_leader) { server::with_broker(send_invalid_fetches); }
+TEST(MetadataFetchHandler, error_responses_include_current_leader) { server::with_broker(send_invalid_fetches); }
 
 task<protocol::DescribeQuorumResponse::PartitionData> describe_quorum(TestBroker& node) {
   protocol::DescribeQuorumRequest request;
@@ -108,7 +108,7 @@ task<void> list_observers(TestBroker& node) {
   EXPECT_TRUE((co_await describe_quorum(node)).observers.empty());
 }
 
-TEST(FollowerFetches, fetching_node_is_listed_as_observer) { Machine().run(list_observers, {}); }
+TEST(MetadataFetchHandler, fetching_node_is_listed_as_observer) { Machine().run(list_observers, {}); }
 
 task<raft::Snapshot> download(TestBroker& node, raft::SnapshotId id, LeaderEpoch leader_epoch) {
   TestBroker connection = connect_to_controller(node);
@@ -153,7 +153,7 @@ task<void> start_from_snapshot(TestBroker& node) {
   EXPECT_TRUE(same_content(observer.image(), image_of(node)));
 }
 
-TEST(FollowerFetches, redirects_new_follower_to_latest_snapshot) {
+TEST(MetadataFetchHandler, redirects_new_follower_to_latest_snapshot) {
   Machine().run(start_from_snapshot, {"metadata.log.max.record.bytes.between.snapshots=5000"});
 }
 
@@ -170,7 +170,7 @@ task<void> follow_until(Observer& observer, const bool& is_done) {
 }
 
 // An append that runs out of disk space is rolled back, and its offsets are reused.
-TEST(FollowerFetches, never_serves_records_that_may_be_rolled_back) {
+TEST(MetadataFetchHandler, never_serves_records_that_may_be_rolled_back) {
   Machine machine;
   machine.run(
       [&](TestBroker& node) -> task<void> {

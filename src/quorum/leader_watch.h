@@ -1,5 +1,5 @@
-// LeaderWatch: connects a voter's fetch loop to its election state. The fetch loop reports what it learns about the
-// leader, and queries whether and where to fetch.
+// FetchListener: connects a voter's fetch loop to the voter's election state. The fetch loop reports what it learns
+// about the leader, and queries whether and where to fetch.
 #pragma once
 
 #include <optional>
@@ -21,8 +21,8 @@ class LeaderWatch {
   [[nodiscard]] virtual runtime::task<bool> observe_epoch(LeaderEpoch epoch, int32_t leader) = 0;
   // Reports a response from the leader. `is_caught_up`: the local log has reached the high watermark in that response.
   virtual void on_leader_response(bool is_caught_up) = 0;
-  // Reports that `node` disconnected, is unreachable, or is no longer the leader. Another leader may already be
-  // elected.
+  // Reports that `node` disconnected, is unreachable, or is no longer the leader. The report may arrive after another
+  // leader has been elected.
   virtual void on_leader_lost(int32_t node) = 0;
   // Reports a log change, which may have changed the voter set.
   virtual void on_log_changed() = 0;

@@ -65,8 +65,8 @@ task<bool> Membership::send_update_voter(raft::Server leader) {
   co_return response->message.error_code == ErrorCode::none;
 }
 
-// After a disk replacement, the voter's old entry can never vote again, and the voter set allows only one entry per
-// node.
+// After a disk replacement, the node's old voter entry must be removed before the node can rejoin: the entry has the
+// old directory ID, so it can never vote again, and the voter set allows only one entry per node ID.
 static protocol::RemoveRaftVoterRequest make_remove_voter_request(const raft::Voter& voter,
                                                                   const std::string& cluster_id) {
   protocol::RemoveRaftVoterRequest request;

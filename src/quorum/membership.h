@@ -1,5 +1,5 @@
-// Membership: keeps a standby controller's entry in the voter set up to date (KIP-853). It sends its endpoints to each
-// new leader, and joins the voter set if controller.quorum.auto.join.enable is set.
+// Membership: keeps a standby controller's entry in the voter set up to date (KIP-853). It sends the controller's
+// endpoints to each new leader, and adds the controller to the voter set if controller.quorum.auto.join.enable is set.
 //
 // Part of the Voter; runs on the quorum shard.
 #pragma once
@@ -16,7 +16,7 @@ struct MembershipOptions {
   std::string listener_name;  // the controller listener
   bool auto_join = false;     // controller.quorum.auto.join.enable
   int64_t request_timeout_ms = 2000;
-  int64_t interval_ms = 2000;  // between attempts
+  int64_t interval_ms = 2000;  // delay between attempts
 };
 
 class Membership {
@@ -25,7 +25,7 @@ class Membership {
   Membership(const raft::Quorum& quorum, VoterPeers& peers, MembershipOptions options)
       : quorum_(quorum), peers_(peers), options_(std::move(options)) {}
 
-  // Retries until the entry is up to date or this node is no longer a follower in `epoch`.
+  // Retries until this node's voter set entry is up to date or the node is no longer a follower in `epoch`.
   [[nodiscard]] runtime::task<void> reconcile(LeaderEpoch epoch);
   void stop();
 

@@ -14,7 +14,8 @@ static bool creates_internal_topic(const metadata::MetadataRecord& record) {
   return topic != nullptr && protocol::is_internal_topic(topic->name);
 }
 
-// A 40-byte request can create 10,000 partitions.
+// Whether the records would assign more than `max_replicas` replicas to this node. Request size limits do not prevent
+// that: a 40-byte request can create 10,000 partitions.
 static bool exceeds_local_replica_limit(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
                                         int32_t node_id, size_t max_replicas) {
   if (image.partition_count + records.size() <= max_replicas) return false;

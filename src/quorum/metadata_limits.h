@@ -1,5 +1,6 @@
-// Prevents clients from storing more metadata than fits in a node's memory. Every node holds all metadata, but only the
-// active controller's memory limit is known. Each section has its own limit, so that a client that fills one section
+// Prevents clients from storing more metadata than fits in a node's memory. Every node holds all metadata, but the
+// limits are derived from the active controller's memory, because the other nodes' memory limits are unknown. Each
+// metadata section (ACLs, topic configs, quotas and so on) has its own limit, so that a client that fills one section
 // cannot prevent an administrator from adding an ACL.
 #pragma once
 

@@ -266,8 +266,9 @@ task<result<void, AppendFailure>> MetadataLog::append_and_flush(ByteView batches
   }
   if (MOLDAU_MUTANT("unflushed-metadata-confirmed")) co_return result<void, AppendFailure>{};
   if (const auto flushed = co_await log_->flush(); !flushed) {
-    // There was no space for the indexes. The batches have not been exposed yet, so they can be rolled back. Even if
-    // the truncation cannot write its checkpoints, the batches are removed, and the next append writes the checkpoints.
+    // The flush can fail because the disk has no space for the indexes. The batches have not been exposed to followers
+    // yet, so they can be rolled back. Even if the truncation cannot write its checkpoints, the batches are removed,
+    // and the next append writes the checkpoints.
     if (!log_->is_offline()) (void)co_await log_->truncate_to(before);
     const bool is_retriable = !log_->is_offline() && log_->log_end_offset() == before;
     co_return fail(AppendFailure{flushed.error().message, is_retriable});

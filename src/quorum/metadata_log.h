@@ -1,8 +1,8 @@
 // MetadataLog: the on-disk __cluster_metadata-0 log, its snapshots, and the quorum-state file.
 //
-// Owned by the MetadataState; runs on the quorum shard. It stores opaque bytes, which the Raft layer and the controller
-// interpret. Nothing is written before open_for_writing(), so startup can fail on the log's contents and leave it
-// untouched.
+// Owned by the MetadataState; runs on the quorum shard. The log stores opaque bytes, which the Raft layer and the
+// controller interpret. Nothing is written before open_for_writing(), so a startup that rejects the log's contents
+// leaves the files untouched.
 #pragma once
 
 #include <functional>
@@ -46,8 +46,8 @@ struct MetadataRetention {
 
 class MetadataLog {
  public:
-  // Checks an existing log for corruption. `options` must be complete except for `open_files`. The error includes
-  // advice for the operator.
+  // Opens the log read-only and checks it for corruption. The caller must set all of `options` except `open_files`. The
+  // error includes advice for the operator.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataLog>, std::string>> open(
       storage::LogOptions options, bool verify_epochs = false);
 
@@ -60,12 +60,12 @@ class MetadataLog {
   using Apply = std::function<result<void, std::string>(const raft::MetadataBatch&)>;
   [[nodiscard]] runtime::task<result<void, std::string>> replay(Offset from, const Apply& apply);
 
-  // Opens the log for writing, creating it if needed. The log end offset must equal `end`, the end of the replay; if
-  // the latest snapshot is ahead of the log, the log restarts at the snapshot's end offset. Call this before the
-  // functions below.
+  // Opens the log for writing, creating it if needed. The log end offset must equal `end`, the offset at which the
+  // replay ended; if the latest snapshot is ahead of the log, the log restarts at the snapshot's end offset. Call this
+  // before the functions below.
   [[nodiscard]] runtime::task<result<void, std::string>> open_for_writing(Offset end);
 
-  // Replaces quorum-state atomically and syncs it.
+  // Atomically replaces and fsyncs the quorum-state file.
   [[nodiscard]] runtime::task<result<void, std::string>> write_state(std::string text);
 
   // Markers are empty files that flag a property of the log: raft::sole_voter_file_name, and raft::blank_log_file_name
@@ -85,20 +85,21 @@ class MetadataLog {
   [[nodiscard]] runtime::task<result<Offset, std::string>> truncate_to(Offset offset);
   // Truncates the log fully and restarts it at the end offset of a snapshot, which must be on disk.
   [[nodiscard]] runtime::task<result<void, std::string>> truncate_to_snapshot(raft::SnapshotId id);
-  // Lets other nodes fetch records below `end`. They must be flushed, unless only observers fetch from this node.
+  // Lets other nodes fetch records below `end`. Those records must already be flushed, unless only observers fetch from
+  // this node.
   void set_fetchable_end(Offset end) { log_->update_high_watermark(end); }
 
   [[nodiscard]] runtime::task<result<void, std::string>> write_snapshot(raft::SnapshotId id, Bytes bytes);
   // Deletes old snapshots and the log below the oldest retained snapshot (KIP-630). Always retains the latest snapshot.
   [[nodiscard]] runtime::task<result<void, std::string>> clean(MetadataRetention retention, int64_t now_ms);
 
-  // For serving followers. Unflushed records are never exposed, because a failed append is rolled back and its offsets
-  // are reused in the same epoch.
+  // The view of the log that is served to followers. Unflushed records are never exposed, because a failed append is
+  // rolled back and its offsets are reused in the same epoch, so a follower could not detect the divergence.
   [[nodiscard]] raft::LeaderLog describe() const;
   [[nodiscard]] runtime::task<storage::log_result<storage::ReadInfo>> read(Offset from, uint32_t max_bytes);
   // Null if there is no such snapshot.
   [[nodiscard]] runtime::task<std::optional<SnapshotFile>> open_snapshot(raft::SnapshotId id) const;
-  // Reads the snapshot, and calls on_corruption if that fails.
+  // Reads and parses the snapshot, and calls on_corruption if it is unreadable or corrupt.
   [[nodiscard]] runtime::task<void> verify_snapshot(raft::SnapshotId id) const;
 
   // The latency of append(), in milliseconds.
@@ -133,7 +134,7 @@ class MetadataLog {
   storage::LogOptions options_;
   std::shared_ptr<storage::Log> log_;           // null before open_for_writing()
   std::vector<raft::SnapshotId> snapshot_ids_;  // on disk, ascending; empty before open_for_writing()
-  std::optional<int64_t> writing_since_ms_;     // this and the next field are uptimes
+  std::optional<int64_t> writing_since_ms_;     // uptime at which the append in progress started
   int64_t written_ms_ = 0;
   WriteTimes times_;
   Offset replayed_end_{0};                          // the log end offset found by replay()

@@ -16,11 +16,11 @@ namespace moldau::quorum {
 class MetadataPublisher {
  public:
   // The steps that the shards perform for each image. A step must return only when every shard has completed it. The
-  // publisher runs them sequentially, one image at a time.
+  // publisher runs the steps sequentially, one image at a time.
   using Step = std::function<runtime::task<void>(std::shared_ptr<const metadata::PublishedMetadata>)>;
   struct Steps {
     Step make_visible;  // serve client requests from this image
-    Step apply;         // reconcile the partitions with it, including their files
+    Step apply;         // create, update or delete local partitions and their files to match the image
   };
 
   explicit MetadataPublisher(Steps steps) : steps_(std::move(steps)) {}
@@ -34,7 +34,7 @@ class MetadataPublisher {
   [[nodiscard]] runtime::task<void> wait_until_applied(int64_t deadline_us = INT64_MAX) {
     return wait_for(applied_, deadline_us);
   }
-  // Whether the shards have applied everything.
+  // Whether all shards have applied every published image.
   [[nodiscard]] bool is_idle() const { return applied_ == published_; }
   // The offset of the latest image that every shard has applied; no_offset before start().
   [[nodiscard]] Offset applied_offset() const { return applied_offset_; }
@@ -49,7 +49,7 @@ class MetadataPublisher {
   std::optional<metadata::PublishedMetadata> pending_;
   bool is_open_ = false;
   bool is_delivering_ = false;
-  uint64_t published_ = 0;  // number of images
+  uint64_t published_ = 0;  // number of images published
   uint64_t visible_ = 0;    // number of images visible on all shards
   uint64_t applied_ = 0;    // number of images applied on all shards
   Offset applied_offset_ = no_offset;

@@ -84,7 +84,8 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
   const int64_t request_time_us = runtime::Shard::current().now_us();
   const auto response = co_await connection.call<protocol::FetchResponse>(observer_.fetch(end));
   if (!response) {
-    // The leader may have crashed, so report it without waiting for the fetch timeout. Still retry it once.
+    // The leader may have crashed, so report it as lost without waiting for the fetch timeout. Retry the same node
+    // once, in case only the connection failed.
     if (response.error().kind == client::Error::Kind::disconnected && !std::exchange(was_disconnected_, true)) {
       if (options_.watch != nullptr && observer_.leader()) options_.watch->on_leader_lost(observer_.leader()->id);
       co_return Status{};
@@ -98,7 +99,8 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
   const raft::Observer::Step step = observer_.on_fetch_response(response->message);
   const bool is_current = co_await confirm_epoch();
   if (const auto* retry = std::get_if<raft::Observer::Retry>(&step)) {
-    // The presumed leader is no longer the leader. An observer has no election timer that would detect this.
+    // The presumed leader is no longer the leader. Report that explicitly, because a controller outside the voter set
+    // has no election timer that would detect it.
     if (previous_leader && !observer_.leader() && options_.watch != nullptr)
       options_.watch->on_leader_lost(previous_leader->id);
     if (retry->is_immediate) co_return Status{};
@@ -107,7 +109,8 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
     co_await retry_later(std::move(reason));
     co_return Status{};
   }
-  // Either side may be in the wrong cluster. Keep retrying, since the right controller may come back.
+  // Either this node or the responding controller may be the misconfigured node, so the error is not fatal. Keep
+  // retrying, since a controller of the right cluster may come back.
   if (std::holds_alternative<raft::Observer::WrongCluster>(step)) {
     observer_.on_request_failed();
     connection_.drop();
@@ -122,7 +125,8 @@ task<Status> MetadataReplica::fetch_once(BrokerConnection& connection) {
   if (const auto* download_step = std::get_if<raft::Observer::Download>(&step))
     co_return co_await download(connection, download_step->id);
   const runtime::Mutex::Guard guard = co_await state_.log_mutex().lock();
-  // The epoch may have changed while waiting for the lock.
+  // Check again: the epoch may have changed while this task waited for the lock, and a response from a deposed leader
+  // must not modify the log.
   if (!co_await confirm_epoch()) co_return Status{};
   if (const auto* truncate = std::get_if<raft::Observer::Truncate>(&step)) {
     if (auto truncated = co_await state_.truncate(*truncate, observer_.epoch()); !truncated)
@@ -190,7 +194,8 @@ task<Status> MetadataReplica::download(BrokerConnection& connection, raft::Snaps
 
 // --- quorum state, retries and shutdown ---
 
-// Apache Kafka must be able to start on this directory too, and it reads the epoch from quorum-state.
+// Writes the epoch to quorum-state even on a broker-only node, because Apache Kafka reads the epoch from that file and
+// must be able to start on this directory.
 task<void> MetadataReplica::persist_epoch() {
   if (observer_.epoch() == written_epoch_) co_return;
   written_epoch_ = observer_.epoch();

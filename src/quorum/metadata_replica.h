@@ -1,8 +1,8 @@
 // MetadataReplica: fetches the metadata log from the quorum leader (KIP-595), for an observer such as a broker or for a
 // follower voter.
 //
-// Runs on the quorum shard. An observer keeps the log on disk only to avoid downloading it after a restart. Its log
-// does not count toward the high watermark, so unlike a voter it does not flush each batch.
+// Runs on the quorum shard. An observer keeps the log on disk only to avoid downloading it again after a restart. An
+// observer's log does not count toward the high watermark, so unlike a voter, an observer does not flush each batch.
 #pragma once
 
 #include <functional>
@@ -21,7 +21,7 @@ namespace moldau::quorum {
 struct MetadataReplicaOptions {
   raft::ObserverOptions observer;
   std::string controller_listener;  // the first of controller.listener.names
-  client::SecurityPtr security;     // for connections to that listener
+  client::SecurityPtr security;     // for connections to the controller listener
   int64_t fetch_timeout_ms = 2000;  // controller.quorum.fetch.timeout.ms
   int64_t retry_backoff_ms = 100;
   // Called when the shards have applied everything that the leader had committed at `request_time_us`. The request time
@@ -69,9 +69,9 @@ class MetadataReplica {
   MetadataReplicaOptions options_;
   raft::Observer observer_;
   ControllerConnection connection_;
-  Offset high_watermark_{-1};      // the leader's, capped at the local log end offset; -1 if unknown
-  bool is_caught_up_ = false;      // at least once since startup
-  bool was_disconnected_ = false;  // during the last fetch
+  Offset high_watermark_{-1};      // the leader's high watermark, capped at the local log end offset; -1 if unknown
+  bool is_caught_up_ = false;      // has caught up with the leader at least once since startup
+  bool was_disconnected_ = false;  // the last fetch failed because the connection closed
   LeaderEpoch written_epoch_{-1};  // last epoch written to quorum-state; observers only
   std::string last_error_;
   std::string logged_error_;

@@ -29,7 +29,7 @@ task<MetadataDiskUsage> measure(runtime::FileSystem& files) {
     if (entry.name.ends_with(".checkpoint")) ++found.snapshots;
     if (entry.name == "00000000000000000000.log") found.has_first_segment = true;
     const auto status = co_await files.status(directory + "/" + entry.name);
-    // Index files are preallocated.
+    // Skip index files, whose size is mostly preallocated space.
     if (status && !entry.name.ends_with("index")) found.bytes += status->size_bytes;
   }
   co_return found;

@@ -55,6 +55,7 @@ task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(Me
   co_return opened;
 }
 
+// Checks the cluster ID stored in moldau.cluster. Without that file, a log from another cluster could go undetected:
 // Kafka's log files do not record the cluster ID, and logs from different clusters can have matching offsets and
 // epochs.
 task<Status> MetadataState::check_cluster_id() {
@@ -86,7 +87,8 @@ task<Status> MetadataState::check_against_seal(bool is_replaced) {
     co_return fail(
         fmt::format("the metadata log in {} has leader epoch {}, but this node has never been in an epoch above {}",
                     options_.log.directory, history_.last_epoch(), quorum_state_->leader_epoch));
-  // The other voters would adopt this epoch and soon overflow the int32 range.
+  // Reject an implausibly high epoch. The other voters would adopt it, and further elections could overflow the int32
+  // range.
   if (quorum_state_ && quorum_state_->leader_epoch - history_.last_epoch().value() > INT32_MAX / 4)
     co_return fail(fmt::format("quorum-state in {} has the implausible epoch {}: remove the file",
                                options_.log.directory, quorum_state_->leader_epoch));
@@ -130,7 +132,8 @@ task<Status> MetadataState::open_for_writing() {
                                                                  to_bytes(with_checksum(options_.cluster_id + "\n")));
     if (!written) log_warning("{}", written.error().message());
   }
-  // After a crash, the log may contain records that were never flushed.
+  // Do not advance the flushed offset to the log end offset: after a crash, the log may contain records that were never
+  // flushed.
   if (progress_)
     MOLDAU_CO_CHECK(co_await progress_->open_for_writing(std::min(progress_->seal().flushed_end, history_.end())));
   if (quorum_state_ != state_in_file_) MOLDAU_CO_CHECK(co_await save_quorum_state(*quorum_state_));
@@ -143,7 +146,7 @@ task<Status> MetadataState::open_for_writing() {
 // --- log ---
 
 // The batch CRC does not cover the base offset or leader epoch, so validate them here. Compares against the on-disk log
-// end offset, because a leader's history already includes its own batches.
+// end offset, because a leader's LogHistory already includes the batches being appended.
 result<void, AppendFailure> MetadataState::check_continuation(const std::vector<raft::MetadataBatch>& batches,
                                                               LeaderEpoch epoch) const {
   if (batches.empty()) return fail(AppendFailure{"the leader's records contain no complete batch", true});
@@ -173,7 +176,7 @@ task<result<void, AppendFailure>> MetadataState::append(ByteView batches, Leader
       !appended)
     co_return fail(appended.error());
   for (const raft::MetadataBatch& batch : read->batches) {
-    // A leader's history already includes its own batches.
+    // On the leader, the batch was added to the LogHistory when it was built.
     if (batch.base_offset >= history_.end())
       if (const Status recorded = history_.append(batch); !recorded) co_return fail(AppendFailure{recorded.error()});
     pending_.push_back({batch});
@@ -233,8 +236,10 @@ void MetadataState::reset_loader() {
 }
 
 result<void, AppendFailure> MetadataState::check_truncation(Offset end, LeaderEpoch epoch) const {
-  // On a broker, or after `moldau storage take-over`, the leader's log is authoritative. Even then, applied records
-  // cannot be rolled back without a restart.
+  // Raft never truncates committed records (Raft paper, section 5.4), so such a truncation means that the leader has
+  // lost data, and a controller normally refuses it. On a broker, or after `moldau storage take-over` (recognized by
+  // its jump in the epoch), the leader's log is authoritative. Even then, applied records cannot be rolled back without
+  // a restart.
   const bool is_leader_authoritative =
       !progress_ || epoch.value() - history_.last_epoch().value() >= raft::take_over_epochs / 2;
   if (is_leader_authoritative && end < committed_end_)
@@ -261,7 +266,8 @@ task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Trunca
   const Offset end = *truncated;
   history_.truncate(end);
   while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
-  // A former leader has replayed uncommitted records. If any were truncated, rebuild the controller's state.
+  // A former leader has replayed uncommitted records into its controller. If any of those records were truncated,
+  // rebuild the controller's state.
   if (replayed_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) reset_loader();
   co_return result<void, AppendFailure>{};
 }

@@ -36,14 +36,15 @@ class MetadataState {
   using Status = result<void, std::string>;
 
   // Reads the latest snapshot and the log after it, without writing anything. The error includes advice for the
-  // operator. `is_replaced`: a corrupt log has just been moved aside, so records are known to be missing.
+  // operator. Set `was_log_replaced` if a corrupt log has just been moved aside, so that records are known to be
+  // missing.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataState>, std::string>> open(
       MetadataStateOptions options, bool is_replaced = false);
   // Opens the log for writing.
   [[nodiscard]] runtime::task<Status> open_for_writing();
 
-  // The records that formatting wrote to the bootstrap snapshot: a new cluster's feature levels (Kafka 4.4). Like the
-  // records in bootstrap.checkpoint, they are written at the start of the log.
+  // The records that storage formatting wrote to the bootstrap snapshot: a new cluster's feature levels (Kafka 4.4).
+  // The first active controller writes them at the start of the log, like the records in bootstrap.checkpoint.
   [[nodiscard]] const metadata::MetadataRecords& bootstrap_records() const { return bootstrap_records_; }
   // The contents of the quorum-state file; null if there is none.
   [[nodiscard]] const std::optional<raft::QuorumState>& saved_quorum_state() const { return quorum_state_; }
@@ -59,7 +60,8 @@ class MetadataState {
   [[nodiscard]] raft::LogHistory& history() { return history_; }
   [[nodiscard]] MetadataPublisher& publisher() { return publisher_; }
   [[nodiscard]] runtime::Mutex& log_mutex() { return log_mutex_; }
-  // Only on controller nodes. Reflects the committed records or, after replay_all(), the whole log.
+  // The controller state machine; call only on controller nodes. Reflects the committed records or, after replay_all(),
+  // the whole log.
   [[nodiscard]] controller::Controller& controller() { return *controller_; }
   // The image of all records known to be committed.
   [[nodiscard]] const metadata::MetadataImagePtr& image() const { return image_; }
@@ -73,14 +75,14 @@ class MetadataState {
   // Leader only: replays all records into the controller, committed or not, so that the next operation sees them.
   // Errors are as for commit().
   [[nodiscard]] Status replay_all();
-  // Truncates the records that the leader of `epoch` does not have. If any of them are committed, changes nothing and
-  // returns an error with advice for the operator; `is_retriable` is set unless the error is fatal.
+  // Truncates the records that the leader of `epoch` does not have. If any of those records are committed, changes
+  // nothing and returns an error with advice for the operator; `is_retriable` is set unless the error is fatal.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> truncate(raft::Observer::Truncate leader, LeaderEpoch epoch);
   // Replaces the log with a snapshot from the leader. Errors are as for truncate(); a corrupt snapshot changes nothing.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> install_snapshot(raft::SnapshotId id, Bytes snapshot,
                                                                             LeaderEpoch epoch);
 
-  // Returns once the image contains the record at `offset`, or the deadline has passed.
+  // Waits until the record at `offset` is committed and replayed. Returns false on timeout or shutdown.
   [[nodiscard]] runtime::task<bool> wait_for_offset(Offset offset, int64_t deadline_us);
   // Writes a snapshot if one is due, and applies retention. Call periodically.
   [[nodiscard]] runtime::task<void> maintain();
@@ -92,7 +94,8 @@ class MetadataState {
   // A batch that is not yet in the image.
   struct PendingBatch {
     raft::MetadataBatch batch;
-    // The resulting metadata; null if the batch is not yet replayed or only continues a metadata transaction.
+    // The metadata to publish when the batch commits; null if the batch is not yet replayed or only continues a
+    // metadata transaction.
     std::optional<metadata::PublishedMetadata> published;
     bool is_complete = false;  // replayed, and leaves no metadata transaction open
   };
@@ -117,17 +120,17 @@ class MetadataState {
   raft::LogHistory history_;
   std::unique_ptr<controller::Controller> controller_;  // if null, `loader_` is used instead
   metadata::MetadataLoader loader_;
-  metadata::MetadataImagePtr image_;  // committed
+  metadata::MetadataImagePtr image_;  // reflects only committed records
   MetadataPublisher publisher_;
   metadata::MetadataRecords bootstrap_records_;
   std::optional<raft::QuorumState> quorum_state_;
   std::optional<raft::QuorumState> state_in_file_;
-  std::optional<SealedProgress> progress_;  // controllers only
+  std::optional<SealedProgress> progress_;  // the voter's integrity checkpoint; null on a broker-only node
   bool is_blank_ = false;
   bool has_cluster_id_ = false;  // moldau.cluster holds this cluster's ID
   std::deque<PendingBatch> pending_;
-  size_t replayed_ = 0;      // number of pending batches that the loader has seen
-  Offset committed_end_{0};  // records below this are committed, and in the image unless a transaction is open
+  size_t replayed_ = 0;      // number of pending batches already replayed into the loader
+  Offset committed_end_{0};  // records below this offset are committed, and in the image unless a transaction is open
   runtime::Mutex log_mutex_;
   runtime::Signal advanced_;  // signaled on a new image and on shutdown
   bool is_open_ = false;

@@ -59,7 +59,8 @@ task<void> commit_step_by_step(runtime::Environment& environment, bool& done) {
   done = true;
 }
 
-// A leader replays its records before they are committed. They must be discarded if a new leader truncates them.
+// A leader replays its records before they are committed. Their effects must be discarded if the records are truncated
+// after a leader change.
 task<void> truncate_replayed_record(runtime::Environment& environment, bool& done) {
   const auto opened = co_await open(environment);
   MetadataState& state = *opened;

@@ -42,7 +42,7 @@ class RemoteController {
   [[nodiscard]] runtime::task<client::client_result<client::RawResponse>> exchange(client::AnyRequest request,
                                                                                    int16_t max_version,
                                                                                    IsFromLeader is_from_leader);
-  // Stops retrying all requests, current and future, `wait_ms` from now.
+  // Sets a deadline, `wait_ms` from now, after which neither current nor future requests are retried.
   void limit_retries(int64_t wait_ms);
   // Fails all in-flight and future requests.
   [[nodiscard]] runtime::task<void> stop();
@@ -62,7 +62,7 @@ class RemoteController {
   std::function<std::optional<raft::Server>()> leader_;
   std::array<ControllerConnection, 3> channels_;
   runtime::Signal stop_requested_;
-  int64_t retry_deadline_us_ = INT64_MAX;  // see limit_retries()
+  int64_t retry_deadline_us_ = INT64_MAX;  // see stop_retrying_after()
   bool stopping_ = false;
 };
 

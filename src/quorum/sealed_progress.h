@@ -1,7 +1,8 @@
-// SealedProgress: keeps a controller's `.moldau_voter` (quorum/raft/voter_seal.h) up to date.
+// VoterSealFile: keeps a controller's voter seal up to date. The seal is an integrity checkpoint, stored in
+// `.moldau_voter` (quorum/raft/voter_seal.h).
 //
-// Offsets are written after the log is flushed, but are not synced: a power loss leaves older values, which are still
-// valid lower bounds. Owned by the MetadataState; runs on the quorum shard.
+// The flushed and committed offsets are written after the log is flushed, but are not fsynced: a power loss leaves
+// older values, which are still valid lower bounds. Owned by the MetadataState; runs on the quorum shard.
 #pragma once
 
 #include <string>
@@ -21,16 +22,18 @@ class SealedProgress {
 
   [[nodiscard]] const raft::VoterSeal& seal() const { return seal_; }
   [[nodiscard]] const std::string& path() const { return path_; }
-  // Whether the file is a copy of the original, as after a restore from a backup.
+  // Whether the file was copied, as in a restore from a backup. Detected by a change in the file's creation time.
   [[nodiscard]] bool is_copy() const { return is_copy_; }
 
-  // Opens the file for writing; until then, the functions below write nothing. The log is flushed up to `flushed_end`.
+  // Opens the file for writing; until then, the functions below write nothing. `flushed_end` is the offset below which
+  // the log is known to be flushed.
   [[nodiscard]] runtime::task<Status> open_for_writing(Offset flushed_end);
   void record_flushed(Offset end);
   void record_committed(Offset end);
-  // Call before truncating the log.
+  // Lowers the recorded offsets to `end`. Call before truncating the log; otherwise a crash in between would make the
+  // truncation look like data loss.
   void record_truncation(Offset end);
-  // Returns once the state is durable.
+  // Stores a copy of the quorum state in the seal, and returns once it is durable.
   [[nodiscard]] runtime::task<Status> save_state(raft::QuorumState state);
 
  private:

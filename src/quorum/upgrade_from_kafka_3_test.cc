@@ -59,12 +59,14 @@ TEST(UpgradeFromKafka3, upgrades_all_features_in_one_request) {
   machine.run(
       [&](TestBroker& broker) -> task<void> {
         directory = broker.broker().replicas.directories->metadata_directory().id;
-        EXPECT_FALSE(directory.is_reserved_directory()) << "must be generated, since Kafka 3.6 wrote none";
+        EXPECT_FALSE(directory.is_reserved_directory())
+            << "the directory ID must be generated, since Kafka 3.6 did not write one";
         EXPECT_EQ(levels(broker)->feature_level("metadata.version"), 14);
         EXPECT_EQ(levels(broker)->feature_level("kraft.version"), 0);
-        EXPECT_NE(co_await upgrade(broker, {{"eligible.leader.replicas.version", 1}}), "") << "needs metadata.version";
+        EXPECT_NE(co_await upgrade(broker, {{"eligible.leader.replicas.version", 1}}), "")
+            << "ELR requires a newer metadata.version";
         EXPECT_EQ(co_await upgrade(broker, release_4_3, true), "");
-        EXPECT_EQ(levels(broker)->feature_level("kraft.version"), 0) << "only validated";
+        EXPECT_EQ(levels(broker)->feature_level("kraft.version"), 0) << "validate_only must change nothing";
         EXPECT_EQ(co_await upgrade(broker, release_4_3), "");
         for (const auto& [name, level] : release_4_3) EXPECT_EQ(levels(broker)->feature_level(name), level) << name;
         EXPECT_EQ(co_await upgrade(broker, release_4_3), "") << "the upgrade is idempotent";

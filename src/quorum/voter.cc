@@ -45,8 +45,9 @@ task<Status> Voter::start() {
   update_candidacy();
   if (quorum_.history().end() > Offset(0) && !MOLDAU_MUTANT("first-two-voters-elect-at-once"))
     elections().await_all_voters_until(now_ms() + options_.fetch_timeout_ms * 5 / 2);
-  // A blank voter may have lost its vote in a newer epoch. Its fetches could let the leader of an older epoch commit
-  // records that the new leader lacks. Delay them until such a leader has resigned (check_quorum).
+  // A blank voter (one that may have lost its log and quorum state) may have forgotten that it voted in a newer epoch.
+  // Its fetches could then let the leader of an older epoch commit records that the new leader lacks. Delay fetching
+  // until any such stale leader has resigned (see check_quorum).
   if (elections().is_blank() && elections().is_voter() && !MOLDAU_MUTANT("blank-voter-follows-at-once"))
     fetch_start_ms_ = now_ms() + options_.fetch_timeout_ms * 2;
   elections().tick(now_ms());
@@ -80,7 +81,8 @@ task<void> Voter::run() {
   }
 }
 
-// The leader's disk bounds commit latency. But if all disks are slow, an election would only make things worse.
+// Every commit waits for the leader's disk, so a leader with a stalled or slow disk should resign. A slow write counts
+// only if the followers then replicated it quickly: if all disks are slow, an election would only make things worse.
 bool Voter::is_slower_than_others() const {
   const MetadataLog::WriteTimes times = state_.log().write_times();
   const std::vector<raft::ReplicaKey>& voters = quorum_.elections().voters();
@@ -129,7 +131,7 @@ task<bool> Voter::write_state() {
     }
     if (current.voted_id >= 0 &&
         (current.voted_id != persisted_state_.voted_id || current.leader_epoch != persisted_state_.leader_epoch)) {
-      fetch_start_ms_ = 0;  // voted since startup, as in a new cluster, so no delay is needed
+      fetch_start_ms_ = 0;  // a vote cast since startup, as in a new cluster, ends the blank voter's fetch delay
       changed_.notify_all();
     }
     persisted_state_ = current;
@@ -189,7 +191,7 @@ void Voter::announce_to_all(LeaderEpoch epoch) {
       background_.spawn(announce(epoch, voter.id));
 }
 
-// --- LeaderWatch ---
+// --- FetchListener ---
 
 task<LeaderEpoch> Voter::wait_to_follow() {
   while (!stopping_ && now_ms() < fetch_start_ms_) (void)co_await changed_.wait_until(fetch_start_ms_ * 1000);
@@ -302,7 +304,8 @@ task<void> Voter::request_vote(raft::Elections::Ballot ballot, int32_t voter) {
     const auto response = co_await call<VoteResponse>(voter, std::move(any));
     if (response && !response->topics.empty() && !response->topics[0].partitions.empty()) {
       const auto& outcome = response->topics[0].partitions[0];
-      // A voter that grants a vote is not in contact with the leader that it reports, so ignore that leader.
+      // Use the leader ID in the response only if the vote was denied. A voter that grants a vote has lost contact with
+      // the leader that it reports.
       if (!outcome.vote_granted)
         (void)elections().observe_epoch(LeaderEpoch(outcome.leader_epoch), outcome.leader_id, now_ms());
       elections().on_vote_response(ballot, voter, {.is_granted = outcome.vote_granted, .is_blank = outcome.is_blank},
@@ -314,8 +317,8 @@ task<void> Voter::request_vote(raft::Elections::Ballot ballot, int32_t voter) {
   }
 }
 
-// Sends BeginQuorumEpoch, so that the voter need not discover the leader. Resends it whenever the voter is not
-// fetching.
+// Sends BeginQuorumEpoch to a voter, so that the voter need not discover the leader. Resends the request whenever the
+// voter is not fetching.
 task<void> Voter::announce(LeaderEpoch epoch, int32_t voter) {
   const auto should_continue = [&] {
     return !stopping_ && is_leader() && elections().epoch() == epoch &&
@@ -352,13 +355,14 @@ static bool targets_metadata_log(const auto& request) {
          request.topics[0].partitions.size() == 1 && request.topics[0].partitions[0].partition_index == 0;
 }
 
-// Older request versions do not identify the target voter.
+// Whether the request is meant for this voter. Older request versions do not identify the target voter, and are always
+// accepted.
 static bool is_addressed_to(const raft::ReplicaKey& self, const auto& request) {
   return self.matches(
       {request.voter_id < 0 ? self.id : request.voter_id, request.topics[0].partitions[0].voter_directory_id});
 }
 
-// Epochs are int32 and never decrease, so adopting one close to the maximum would prevent all future elections.
+// Epochs are int32 and never decrease, so adopting an epoch close to INT32_MAX would prevent all future elections.
 static bool is_plausible_epoch(int32_t epoch, LeaderEpoch local_epoch) {
   return epoch <= std::max<int64_t>(INT32_MAX / 2, int64_t{local_epoch.value()} + 1000);
 }
@@ -497,7 +501,7 @@ task<void> Voter::transfer_leadership() {
 
 task<void> Voter::stop() {
   if (is_leader() && !quorum_.is_only_voter() && !controller_.has_failed()) co_await transfer_leadership();
-  elections().resign(now_ms());  // slow voters may have reelected this node in the meantime
+  elections().resign(now_ms());  // this node may have been reelected while it waited for EndQuorumEpoch responses
   stopping_ = true;
   changed_.notify_all();
   membership_.stop();

@@ -36,8 +36,8 @@ struct VoterOptions {
   client::SecurityPtr security;       // for connections to other controllers
   bool auto_join = false;             // controller.quorum.auto.join.enable
   std::vector<raft::Server> servers;  // the other controllers in the configuration
-  // Called while this node is the leader and a majority of voters is fetching, with the time (ms) since which a
-  // majority has fetched.
+  // Called periodically while this node is the leader and a majority of voters is fetching. The argument is the latest
+  // time (shard clock, in ms) at or after which a majority of voters has fetched.
   std::function<void(int64_t)> on_up_to_date;
 };
 
@@ -47,8 +47,8 @@ class Voter final : public LeaderWatch {
   Voter(runtime::Environment& environment, MetadataState& state, raft::Quorum& quorum, ActiveController& controller,
         VoterOptions options);
 
-  // Starts participating in elections. Does not wait for a leader, except that a sole voter returns once it is active
-  // or with the reason it cannot lead.
+  // Starts participating in elections, and returns without waiting for a leader. A sole voter instead waits until its
+  // controller is active, or returns the reason that it cannot lead.
   [[nodiscard]] runtime::task<result<void, std::string>> start();
   // The controller endpoint of the leader, which may be this node; null if unknown.
   [[nodiscard]] std::optional<raft::Server> leader() const override;
@@ -67,7 +67,7 @@ class Voter final : public LeaderWatch {
     return changes_.serve(std::move(request), std::move(listener_name));
   }
 
-  // If this node is the leader, it resigns with the most up-to-date voter as its preferred successor.
+  // Stops the voter. A leader first resigns, naming the most up-to-date voter as its preferred successor.
   [[nodiscard]] runtime::task<void> stop();
 
   [[nodiscard]] runtime::task<LeaderEpoch> wait_to_follow() override;

@@ -131,8 +131,8 @@ task<RemoveRaftVoterResponse> VoterChanges::serve(RemoveRaftVoterRequest request
 
 // --- UpdateRaftVoter ---
 
-// With kraft.version 0, nothing is stored: the directory IDs needed for an upgrade come from follower fetches, and the
-// endpoints from the configuration.
+// With kraft.version 0, the request is validated but not stored: a later upgrade takes the voters' directory IDs from
+// their fetches, and their endpoints from the configuration.
 task<UpdateRaftVoterResponse> VoterChanges::serve(UpdateRaftVoterRequest request, std::string request_listener) {
   const raft::Voter voter{request.voter_id, request.voter_directory_id, endpoints_of(request.listeners)};
   const auto& levels = request.kraft_version_feature;

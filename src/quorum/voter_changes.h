@@ -1,4 +1,5 @@
-// VoterChanges: handles AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter on the metadata quorum leader (KIP-853).
+// VoterChangeHandler: handles AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter on the metadata quorum leader
+// (KIP-853).
 //
 // Part of the Voter; runs on the quorum shard.
 #pragma once
@@ -27,8 +28,9 @@ class VoterChanges {
         cluster_id_(std::move(cluster_id)),
         listener_name_(std::move(listener_name)) {}
 
-  // Waits up to half the request timeout for the new voter to catch up with the metadata log. A lagging voter cannot
-  // acknowledge new records, so a quorum of two would stall (Raft dissertation, section 4.2.1).
+  // Waits up to half the request timeout for the new voter to catch up with the metadata log before adding it. A
+  // lagging voter cannot acknowledge new records, so adding it to a single-voter quorum, for example, would stall all
+  // commits (Raft dissertation, section 4.2.1).
   [[nodiscard]] runtime::task<protocol::AddRaftVoterResponse> serve(protocol::AddRaftVoterRequest request);
   [[nodiscard]] runtime::task<protocol::RemoveRaftVoterResponse> serve(protocol::RemoveRaftVoterRequest request);
   [[nodiscard]] runtime::task<protocol::UpdateRaftVoterResponse> serve(protocol::UpdateRaftVoterRequest request,

@@ -31,7 +31,7 @@ class VoterPeers {
     if (!response) co_return std::nullopt;
     co_return std::move(response->message);
   }
-  // See ControllerConnection::drop.
+  // Closes the connection to `node`, so that the next call reconnects. See ControllerConnection::disconnect.
   void drop(int32_t node) {
     if (const auto found = peers_.find(node); found != peers_.end()) found->second.drop();
   }

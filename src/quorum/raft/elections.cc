@@ -10,7 +10,7 @@ namespace moldau::raft {
 using protocol::ErrorCode;
 
 static constexpr int64_t never = INT64_MAX;
-static constexpr int64_t initial_backoff_ms = 20;  // after a failed round; doubles each time
+static constexpr int64_t initial_backoff_ms = 20;  // after a failed vote round; doubles with each failure
 
 Elections::Elections(ElectionOptions options, const std::optional<QuorumState>& state, LeaderEpoch last_log_epoch)
     : options_(std::move(options)), epoch_(last_log_epoch) {
@@ -64,7 +64,8 @@ void Elections::tick(int64_t now_ms) {
 }
 
 void Elections::campaign(bool is_pre_vote, int64_t now_ms) {
-  // A pre-vote leaves the epoch unchanged, so an isolated voter cannot inflate it (Raft dissertation, section 9.6).
+  // A pre-vote leaves the epoch unchanged, so an isolated voter cannot keep increasing its epoch and depose the leader
+  // when it rejoins (Raft dissertation, section 9.6).
   if (!is_pre_vote) {
     epoch_ = epoch_ + 1;
     leader_ = -1;
@@ -80,14 +81,16 @@ void Elections::campaign(bool is_pre_vote, int64_t now_ms) {
   tally_votes(now_ms);
 }
 
-// A blank vote does not prove that the candidate has the records that the voter once acknowledged. A unanimous vote
-// does prove that no surviving log is more up to date.
+// Blank votes do not count toward a majority: a blank voter may have lost records that it acknowledged, so its vote
+// does not prove that the candidate has those records. A unanimous vote still wins, because it proves that no surviving
+// log is more up to date than the candidate's.
 bool Elections::has_won() const {
   const size_t non_blank_votes = granted_.size() - (MOLDAU_MUTANT("blank-voter-votes") ? 0 : blank_votes_);
   return non_blank_votes > voters_.size() / 2 || granted_.size() == voters_.size();
 }
 
-// Ignores a crashed leader, which never responds. Waiting for it would make a split vote cost a full election timeout.
+// Whether any voter has yet to respond. Ignores a crashed leader, which never responds; otherwise a split vote would
+// cost a full election timeout.
 bool Elections::has_pending_votes() const {
   return std::ranges::any_of(voters_, [this](const ReplicaKey& voter) {
     return voter.id != lost_leader_ && !granted_.contains(voter.id) && !rejected_.contains(voter.id);
@@ -140,11 +143,12 @@ Elections::VoteResult Elections::vote(const VoteQuery& request, EpochEnd log_end
   // If both logs are empty, assume a new cluster.
   const bool are_empty = log_end.end_offset == Offset(0) && request.log_end.end_offset == Offset(0);
   const bool is_blank = counts_as_blank(now_ms);
-  // A blank voter rejects a candidate that would count its vote as a regular one.
+  // A blank voter (one that may have lost its log) rejects an Apache Kafka candidate, which would count the blank vote
+  // toward its majority.
   if (!is_up_to_date || (is_blank && !request.knows_blank_logs && !are_empty)) return {};
   if (request.is_pre_vote) {
-    // KIP-996: deny a pre-vote while in contact with a leader, so that a rejoining node cannot depose it. A pre-vote is
-    // not binding, so it is not recorded.
+    // KIP-996: deny a pre-vote while in contact with a leader, so that a rejoining node cannot depose that leader. A
+    // pre-vote is not binding, so it is not recorded.
     const bool has_leader = role_ == Role::leader || (role_ == Role::follower && has_fetched_from_leader_);
     return {.is_granted = !has_leader || MOLDAU_MUTANT("pre-vote-against-a-leader"), .is_blank = is_blank};
   }

@@ -1,18 +1,19 @@
 // Elections: one node's leader election state machine for the metadata quorum (KIP-595). Performs no I/O.
 //
-// A voter without a leader first runs a pre-vote (KIP-996), which cannot disrupt the quorum. Only after winning it does
-// the voter bump the epoch and request real votes. The owner calls tick() at wake_ms(). After every call, it must
-// persist quorum_state() if that has changed, before responding or sending the Vote requests for ballot().
-// Single-threaded; all times are monotonic milliseconds.
+// A voter without a leader first runs a pre-vote (KIP-996), which cannot disrupt the quorum. Only after winning the
+// pre-vote does the voter bump the epoch and request real votes. The caller must call tick() at next_tick_ms(). After
+// every call into this class, the caller must persist any change to quorum_state() before it responds or sends the Vote
+// requests for vote_round(). Single-threaded; all times are monotonic milliseconds.
 //
 // In a static quorum, voters are identified only by node ID. A voter whose disk was replaced would vote as if it still
-// had its log, and committed metadata could be lost. Its log is therefore *blank* until it first catches up with a
-// leader. A candidate needs non-blank votes from a majority of all voters, or a unanimous vote; a new cluster starts
-// with the latter.
+// had its log, and committed metadata could be lost. Such a voter, its log and its votes are therefore marked *blank*
+// (a Moldau extension) until the voter first catches up with a leader. A candidate needs non-blank votes from a
+// majority of all voters, or a unanimous vote. In a new cluster all voters are blank, so the first election must be
+// unanimous.
 //
-// A voter cannot detect that its volume was rolled back to a snapshot. Every voter therefore counts as blank for a few
-// seconds after startup, or until it catches up with a leader. When voters start together, this elects the one with the
-// most up-to-date log.
+// A voter cannot detect that its disk was rolled back to a volume snapshot. Every voter therefore counts as blank for a
+// few seconds after startup, or until it catches up with a leader. When voters start together, the election must then
+// be unanimous, so the voter with the most up-to-date log wins.
 #pragma once
 
 #include <cstdint>
@@ -55,11 +56,11 @@ class Elections {
   void set_voters(std::vector<ReplicaKey> voters, int64_t now_ms);
   [[nodiscard]] const std::vector<ReplicaKey>& voters() const { return voters_; }
   [[nodiscard]] bool is_voter() const;
-  // Sets whether this node was removed by a VotersRecord that is not known to be committed. If only its own log has
-  // that record, no other node may be electable, so it must still campaign, without counting its own vote (Raft
-  // dissertation, section 4.2.2).
+  // Sets whether this node was removed by a VotersRecord that is not known to be committed. If only this node's log has
+  // that record, it is possible that no other node can win an election. This node must therefore still campaign,
+  // without counting its own vote (Raft dissertation, section 4.2.2).
   void set_leaving(bool is_leaving, int64_t now_ms);
-  // This voter's votes count as blank until the given time.
+  // Until time `ms`, this voter's votes are blank: they count only in a unanimous election.
   void await_all_voters_until(int64_t ms) { awaits_all_until_ms_ = ms; }
   // A voter that is missing records known to be committed does not campaign, because its voter set may be stale.
   void set_behind(bool is_behind) { is_behind_ = is_behind; }
@@ -72,7 +73,7 @@ class Elections {
   // The state that must survive a restart. `kraft_version` selects the format.
   [[nodiscard]] QuorumState quorum_state(int16_t kraft_version) const;
 
-  // A round of Vote requests. The request to each other voter is retried until it responds or the ballot changes.
+  // A round of Vote requests. The request to each other voter is retried until that voter responds or the round ends.
   struct Ballot {
     uint64_t number = 0;
     LeaderEpoch epoch{0};
@@ -93,23 +94,25 @@ class Elections {
     LeaderEpoch epoch{0};  // for a pre-vote, the candidate's current epoch
     EpochEnd log_end;
     bool is_pre_vote = false;
-    bool knows_blank_logs = true;  // the candidate counts blank votes as described above; false for Apache Kafka
+    bool knows_blank_logs = true;  // the candidate can tell blank votes from regular votes; false for Apache Kafka
   };
   struct VoteResult {
     protocol::ErrorCode error = protocol::ErrorCode::none;
     bool is_granted = false;
     bool is_blank = false;
   };
-  // Handles a vote or pre-vote request. `log_end` is the end of the local log.
+  // Handles a vote or pre-vote request. `log_end` holds the local log's last epoch and log end offset.
   [[nodiscard]] VoteResult vote(const VoteQuery& request, EpochEnd log_end, int64_t now_ms);
   void on_vote_response(const Ballot& ballot, int32_t voter, const VoteResult& response, int64_t now_ms);
 
   // Records an epoch and its leader (-1 if unknown) as reported by another node. Returns false if the epoch already has
   // a different leader, which must never happen.
   [[nodiscard]] bool observe_epoch(LeaderEpoch epoch, int32_t leader, int64_t now_ms);
-  // Records a fetch response from the leader. `is_caught_up`: the local log has reached the high watermark in it.
+  // Records a fetch response from the leader. Set `is_caught_up` if the local log has reached the response's high
+  // watermark.
   void on_leader_response(bool is_caught_up, int64_t now_ms);
-  // The leader appears to have crashed, so start an election early. If it is still alive, the pre-vote fails.
+  // Starts an election early because the leader appears to have crashed. If the leader is still alive, the pre-vote
+  // fails.
   void on_leader_lost(int64_t now_ms);
   // Handles EndQuorumEpoch. `rank` is this node's index among the preferred successors, best first. Elections are
   // staggered by rank to avoid a split vote.
@@ -117,7 +120,7 @@ class Elections {
   // Gives up leadership, and delays this node's next campaign so that the other voters go first.
   void resign(int64_t now_ms);
 
-  // Leader only: a record from this epoch has been committed.
+  // Call on the leader when a record from its epoch is committed. The leader's log is then no longer blank.
   void commit() { options_.is_blank = false; }
 
   // Whether the log may be missing records that this node has acknowledged.
@@ -140,9 +143,9 @@ class Elections {
   bool is_leaving_ = false;
   Role role_ = Role::unattached;
   LeaderEpoch epoch_;
-  int32_t leader_ = -1;  // the leader elected in this epoch, even if since lost: an epoch has at most one
+  int32_t leader_ = -1;  // this epoch's leader; kept after contact is lost, as an epoch has at most one leader
   std::optional<ReplicaKey> voted_;
-  bool is_leader_from_disk_ = false;  // `leader_` has not been confirmed since startup
+  bool is_leader_from_disk_ = false;  // `leader_` was read from quorum-state and is not yet confirmed
   bool is_behind_ = false;
   int64_t awaits_all_until_ms_ = INT64_MIN;
   bool has_fetched_from_leader_ = false;
@@ -150,7 +153,7 @@ class Elections {
   int64_t deadline_ms_ = 0;   // when the fetch or election timeout expires
   std::optional<Ballot> ballot_;
   uint64_t ballots_ = 0;
-  int failed_rounds_ = 0;  // failed rounds since the last leader
+  int failed_rounds_ = 0;  // failed vote rounds since the last known leader; sets the backoff
   std::set<int32_t> granted_;
   std::set<int32_t> rejected_;
   size_t blank_votes_ = 0;  // number of granted votes that are blank

@@ -83,7 +83,8 @@ TEST(Elections, a_vote_survives_a_restart) {
   EXPECT_TRUE(voter.observe_epoch(LeaderEpoch(3), 1, 0));
   Elections follower = node(3, {1, 2, 3}, false, voter.quorum_state(0));
   EXPECT_EQ(follower.leader(), 1);
-  EXPECT_TRUE(follower.observe_epoch(LeaderEpoch(3), 2, 0)) << "quorum-state may be corrupt";
+  EXPECT_TRUE(follower.observe_epoch(LeaderEpoch(3), 2, 0))
+      << "the leader ID in quorum-state may be corrupt, so it can be overridden";
   follower.on_leader_response(true, 0);
   EXPECT_FALSE(follower.observe_epoch(LeaderEpoch(3), 1, 0)) << "an epoch has one leader";
 }

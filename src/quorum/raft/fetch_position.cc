@@ -13,9 +13,11 @@ FetchValidation check_fetch_position(Offset offset, LeaderEpoch last_epoch, cons
       return {.diverging = std::nullopt, .snapshot = log.latest_snapshot};
   }
   EpochEnd end = log.end_of_epoch(last_epoch).value_or(EpochEnd{log.last_epoch, log.end});
-  // An epoch between the start snapshot's epoch and the log's first epoch has no records here, so use the snapshot's.
+  // If the follower's last epoch falls between the start snapshot's epoch and the log's first epoch, the leader has no
+  // records from it. Report the snapshot's epoch as the last common epoch.
   if (log.start_snapshot && end == EpochEnd{last_epoch, log.start}) end.epoch = log.start_snapshot->epoch;
-  // Log matching (Raft paper, section 5.3): logs with the same epoch at the same offset are identical up to there.
+  // Log matching (Raft paper, section 5.3): two logs with the same epoch at the same offset are identical up to that
+  // offset.
   if (end.epoch != last_epoch || end.end_offset < offset) return {.diverging = end, .snapshot = std::nullopt};
   return {};
 }

@@ -10,8 +10,9 @@
 
 namespace moldau::raft {
 
-// The end offset of an epoch, or of the latest epoch before it. When two log ends are compared, the greater is more up
-// to date: if either log has all committed records, that one does (Raft paper, section 5.4.1).
+// The end offset of a leader epoch or, if the log lacks that epoch, of the latest earlier epoch. Also represents the
+// end of a log. Ordered by epoch and then offset, so the log with the greater value is the more up to date (Raft paper,
+// section 5.4.1).
 struct EpochEnd {
   LeaderEpoch epoch;
   Offset end_offset;
@@ -22,7 +23,7 @@ struct LeaderLog {
   Offset start{0};
   Offset end{0};
   LeaderEpoch last_epoch{0};
-  std::optional<SnapshotId> start_snapshot;   // ends at the log start offset; null if that is 0
+  std::optional<SnapshotId> start_snapshot;   // ends at the log start offset; null if the log starts at 0
   std::optional<SnapshotId> latest_snapshot;  // never the bootstrap snapshot (0-0)
   // Returns null if the log has neither this epoch nor a later one.
   std::function<std::optional<EpochEnd>(LeaderEpoch)> end_of_epoch;
@@ -31,7 +32,7 @@ struct LeaderLog {
 // At most one field is set; if neither is, the follower may continue from its fetch offset.
 struct FetchValidation {
   std::optional<EpochEnd> diverging;   // the follower must truncate to this end offset or below
-  std::optional<SnapshotId> snapshot;  // the follower needs this snapshot, because the log starts too late
+  std::optional<SnapshotId> snapshot;  // the follower must download this snapshot before it fetches records
 };
 
 // `last_epoch` is the epoch of the record before `offset`.

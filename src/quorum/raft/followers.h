@@ -23,12 +23,13 @@ class Followers {
   // The highest end offset that a majority of voters has reached. `leader_end` is the leader's flushed end offset.
   [[nodiscard]] Offset majority_end(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
                                     Offset leader_end) const;
-  // The latest time since which a majority of voters, including the leader, has fetched; INT64_MIN if there is none.
+  // The latest time T such that a majority of voters has fetched at or after T; INT64_MIN if a majority has never
+  // fetched. The leader counts as fetching at `now_ms`.
   [[nodiscard]] int64_t majority_contact_ms(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
                                             int64_t now_ms) const;
   [[nodiscard]] std::optional<int64_t> last_contact_ms(const ReplicaKey& replica) const;
   [[nodiscard]] Offset end_of(const ReplicaKey& replica) const;
-  // The node's directory ID; zero if it has not reported one.
+  // The node's metadata directory ID; zero if the node has not reported it.
   [[nodiscard]] Uuid directory_of(int32_t node) const;
 
   using State = protocol::DescribeQuorumResponse::ReplicaState;
@@ -42,7 +43,7 @@ class Followers {
     Uuid directory_id;
     Offset offset{0};
     Offset log_end_at_fetch = no_offset;  // the leader's log end offset at the last fetch
-    int64_t last_contact_ms = 0;          // monotonic
+    int64_t last_contact_ms = 0;          // time of the last fetch, on the monotonic clock
     int64_t last_fetch_ms = -1;
     int64_t last_caught_up_ms = -1;
   };

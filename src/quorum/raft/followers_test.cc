@@ -20,7 +20,8 @@ TEST(Followers, tracks_last_caught_up_timestamp) {
   followers.on_fetch({7, directory}, Offset(10), Offset(12), 2, 2000);
   state = followers.describe_observers({}, 2000).at(0);
   EXPECT_EQ(state.log_end_offset, 10);
-  EXPECT_EQ(state.last_caught_up_timestamp, 1000) << "it reached the log end offset as of its previous fetch";
+  EXPECT_EQ(state.last_caught_up_timestamp, 1000)
+      << "the observer has reached the leader's log end offset as of its previous fetch";
   followers.on_fetch({7, directory}, Offset(12), Offset(12), 3, 3000);
   EXPECT_EQ(followers.describe_observers({}, 3000).at(0).last_caught_up_timestamp, 3000);
 }
@@ -34,7 +35,7 @@ TEST(Followers, observers_expire_after_five_minutes_without_fetch) {
   EXPECT_TRUE(followers.describe_observers({}, 300'001).empty());
 }
 
-TEST(Followers, majority_end_counts_only_voters) {
+TEST(Followers, majority_end_offset_counts_only_voters) {
   const ReplicaKey self{1, {}};
   const std::vector<ReplicaKey> three{self, {2, {}}, {3, {}}};
   Followers followers;
@@ -46,7 +47,8 @@ TEST(Followers, majority_end_counts_only_voters) {
   EXPECT_EQ(followers.majority_end(three, self, Offset(9)), Offset(5));
   followers.on_fetch({3, {}}, Offset(7), Offset(9), 20, 0);
   EXPECT_EQ(followers.majority_end(three, self, Offset(9)), Offset(7));
-  EXPECT_EQ(followers.majority_end({{2, {}}, {3, {}}}, self, Offset(9)), Offset(5)) << "the leader is leaving";
+  EXPECT_EQ(followers.majority_end({{2, {}}, {3, {}}}, self, Offset(9)), Offset(5))
+      << "a leader that was removed from the voter set does not count";
   EXPECT_EQ(followers.majority_contact_ms(three, self, 30), 20);
 }
 

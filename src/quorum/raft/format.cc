@@ -44,7 +44,7 @@ std::optional<int32_t> parse_number(std::string_view text) {
   return value;
 }
 
-// Entries created by formatting or by the file system.
+// Whether a directory entry was created by formatting or by the file system, and so does not count as data.
 bool is_format_artifact(std::string_view entry) {
   return entry == bootstrap_file_name || entry == metadata_partition_directory || entry == "lost+found" ||
          entry.starts_with(meta_properties_file_name);

@@ -1,9 +1,9 @@
 // Storage formatting and data directory validation. Decides which files to write and interprets existing files; the
 // caller does the I/O.
 //
-// Produces the same files as `kafka-storage format`: meta.properties in every directory, and the 0-0 checkpoint in a
-// controller's metadata directory. The checkpoint holds the initial voters and, since Kafka 4.4, the bootstrap records;
-// Kafka 4.3 stores those in a bootstrap.checkpoint file in every directory.
+// Produces the same files as `kafka-storage format`: meta.properties in every directory, and the bootstrap snapshot
+// (offset 0, epoch 0) in a controller's metadata directory. The snapshot holds the initial voters and, since Kafka 4.4,
+// the bootstrap records; Kafka 4.3 stores those records in a bootstrap.checkpoint file in every directory.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,8 @@ inline constexpr std::string_view metadata_partition_directory = "__cluster_meta
 
 // Whether the file holds cluster metadata, which includes user credentials and passwords from dynamic configs.
 [[nodiscard]] bool may_hold_secrets(std::string_view path);
-// Marker file in __cluster_metadata-0: the log is blank (see Elections).
+// Marker file in __cluster_metadata-0: the log is blank, meaning that it may be missing records that this voter has
+// acknowledged (see Elections).
 inline constexpr std::string_view blank_log_file_name = "moldau.blank";
 // Marker file in __cluster_metadata-0: this node must become the sole voter (see Quorum::take_over).
 inline constexpr std::string_view sole_voter_file_name = "moldau.sole-voter";
@@ -55,17 +56,18 @@ struct FormatRequest {
   int32_t node_id = 1;
   std::vector<std::string> directories;       // to be formatted: all directories of the node, or only new ones
   std::string metadata_directory;             // not in `directories` if already formatted
-  std::map<std::string, Uuid> directory_ids;  // by directory
+  std::map<std::string, Uuid> directory_ids;  // keyed by directory path
   bool is_controller = true;
   int16_t kraft_version = 1;             // 0 for a static quorum (controller.quorum.voters)
   std::vector<Voter> voters;             // initial voters of a dynamic quorum (KIP-853); may be empty
   bool has_static_peers = false;         // this node is one of several static voters
   std::vector<Bytes> bootstrap_records;  // FeatureLevelRecords first
-  bool has_bootstrap_file = false;       // for Kafka 4.3 and older
+  bool has_bootstrap_file = false;       // write bootstrap.checkpoint, as Kafka 4.3 and older do
   int64_t now_ms = 0;
-  std::string date;  // for meta.properties
+  std::string date;  // for the comment line in meta.properties
 };
-// The metadata directory's meta.properties comes last, so that an interrupted format leaves that directory unformatted.
+// Returns the files in the order in which they must be written. The metadata directory's meta.properties comes last, so
+// that an interrupted format leaves that directory unformatted.
 [[nodiscard]] std::vector<FileToWrite> make_format_files(const FormatRequest& request);
 
 // The contents of one data directory.
@@ -79,8 +81,8 @@ struct DirectoryContents {
 struct DirectoriesState {
   enum class Kind : uint8_t {
     unformatted,  // no directory has meta.properties: format all
-    formatted,    // all directories have it, and they agree
-    incomplete,   // some have it: write meta.properties and bootstrap.checkpoint to those in `to_format`
+    formatted,    // every directory has meta.properties, and the files are consistent
+    incomplete,   // only some directories have meta.properties: format those in `to_format`
   };
   Kind kind = Kind::unformatted;
   std::string cluster_id;

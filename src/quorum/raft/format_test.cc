@@ -129,7 +129,7 @@ TEST(Directories, rejects_foreign_directories_with_advice) {
   EXPECT_NE(error_of({with_log}, {}).find("metadata log"), std::string::npos);
 }
 
-TEST(Directories, a_new_directory_gets_no_voters_and_leaves_the_metadata_directory_unchanged) {
+TEST(Directories, formatting_new_directory_leaves_metadata_directory_unchanged) {
   FormatRequest request;
   request.cluster_id = "c";
   request.directories = {"/b"};

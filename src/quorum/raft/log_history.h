@@ -26,7 +26,8 @@ struct SnapshotPolicy {
 
 class LogHistory {
  public:
-  // The state from the latest control records. Values that are not in the log come from the bootstrap snapshot (0-0).
+  // The kraft.version and voter set from the latest control records. Values that are not in the log come from the
+  // bootstrap snapshot (offset 0, epoch 0).
   struct Quorum {
     int16_t kraft_version = 0;
     std::vector<Voter> voters;
@@ -49,8 +50,8 @@ class LogHistory {
   [[nodiscard]] LeaderEpoch last_epoch() const;
   [[nodiscard]] int64_t last_timestamp_ms() const { return last_timestamp_ms_; }
   [[nodiscard]] const Quorum& quorum() const { return changes_.back().quorum; }
-  // Whether the replica is in the voter set as of `committed` or in any later voter set. There may be several, because
-  // the high watermark is unknown after a restart.
+  // Whether the replica is in the voter set as of offset `committed` or in any later voter set. There may be several
+  // later voter sets, because the high watermark is unknown after a restart.
   [[nodiscard]] bool may_be_voter(const ReplicaKey& replica, Offset committed) const;
   // The offset of the batch that last changed quorum().
   [[nodiscard]] Offset quorum_change_offset() const { return changes_.back().offset; }
@@ -60,7 +61,8 @@ class LogHistory {
   void start_clock(int64_t now_ms) {
     if (!snapshot_time_ms_) snapshot_time_ms_ = now_ms;
   }
-  // Whether a snapshot up to `committed` is due, based on the bytes appended or the time elapsed since the last one.
+  // Whether a snapshot up to offset `committed` is due, based on the bytes appended or the time elapsed since the last
+  // snapshot.
   [[nodiscard]] bool is_snapshot_due(Offset committed, int64_t now_ms) const;
   // The ID of a snapshot of all records below `end`, which must be a batch boundary.
   [[nodiscard]] SnapshotId snapshot_id(Offset end) const;

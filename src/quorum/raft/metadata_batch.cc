@@ -83,12 +83,12 @@ ControlType type_of(const ControlRecord& record) {
   return by_index[record.index()];
 }
 
-// Ignores unknown record types: a later release may add some that older ones can skip (KIP-595).
+// Ignores unknown control record types, because a later release may add types that older releases can skip (KIP-595).
 result<void, std::string> read_control_record(ByteView key, ByteView value, std::vector<ControlRecord>& out) {
   protocol::Reader key_reader(key);
   key_reader.int16();
   const int16_t type = key_reader.int16();
-  if (key_reader.failed()) return fail(std::string("a control record has a short key"));
+  if (key_reader.failed()) return fail(std::string("has a control record whose key is too short"));
   const auto decode = [&]<class Message>(Message*) -> result<void, std::string> {
     auto message = protocol::decode<Message>(value, Message::valid_versions.min);
     // All control messages start with their version.
@@ -96,7 +96,7 @@ result<void, std::string> read_control_record(ByteView key, ByteView value, std:
     if (message && version != Message::valid_versions.min) message = protocol::decode<Message>(value, version);
     if (!message)
       return fail(
-          fmt::format("cannot parse a {} control record: {}", Message::message_name, message.error().to_string()));
+          fmt::format("has a malformed {} control record: {}", Message::message_name, message.error().to_string()));
     out.push_back(std::move(*message));
     return {};
   };
@@ -127,7 +127,8 @@ result<MetadataBatch, std::string> read_batch(ByteView bytes) {
   if (load_be<uint32_t>(header + crc_offset) != crc32c(bytes.subspan(attributes_offset)))
     return fail(std::string("has an invalid CRC"));
   const auto attributes = load_be<int16_t>(header + attributes_offset);
-  if ((attributes & codec_mask) != 0) return fail(std::string("is compressed, but metadata batches never are"));
+  if ((attributes & codec_mask) != 0)
+    return fail(std::string("is compressed, which is not supported for metadata batches"));
   batch.is_control = (attributes & control_attribute) != 0;
   batch.timestamp_ms = load_be<int64_t>(header + max_timestamp_offset);
   batch.record_count = load_be<int32_t>(header + count_offset);
@@ -140,25 +141,25 @@ result<MetadataBatch, std::string> read_batch(ByteView bytes) {
   for (int32_t i = 0; i < batch.record_count; ++i) {
     const int32_t length = reader.varint();
     if (length < 0 || static_cast<size_t>(length) > reader.remaining())
-      return fail(fmt::format("has record {} with length {}", i, length));
+      return fail(fmt::format("has a record at index {} with invalid length {}", i, length));
     protocol::Reader record(reader.take(static_cast<size_t>(length)));
     record.int8();
     record.varlong();
     if (const int32_t delta = record.varint(); delta != i)
-      return fail(fmt::format("has record {} with offset delta {}", i, delta));
+      return fail(fmt::format("has a record at index {} with unexpected offset delta {}", i, delta));
     const int32_t key_length = record.varint();
     const ByteView key = key_length > 0 ? record.take(static_cast<size_t>(key_length)) : ByteView{};
     const int32_t value_length = record.varint();
     const ByteView value = value_length > 0 ? record.take(static_cast<size_t>(value_length)) : ByteView{};
     if (record.varint() != 0 || record.failed() || record.remaining() != 0)
-      return fail(fmt::format("has a malformed record {}", i));
+      return fail(fmt::format("has a malformed record at index {}", i));
     if (batch.is_control) {
       if (auto read = read_control_record(key, value, batch.control); !read) return fail(read.error());
     } else {
       batch.data.push_back(to_bytes(value));
     }
   }
-  if (reader.failed() || reader.remaining() != 0) return fail(std::string("has bytes after its records"));
+  if (reader.failed() || reader.remaining() != 0) return fail(std::string("has trailing bytes after its last record"));
   return batch;
 }
 

@@ -1,5 +1,6 @@
 // Reads and writes batches of the metadata log and its snapshots: uncompressed v2 batches without producer information.
-// Data records have a null key. Control records have a key of two int16 (0 and the type) and a message as their value.
+// Data records have a null key. A control record's key is an int16 version (0) and an int16 type, and its value is an
+// encoded message.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +44,7 @@ struct MetadataBatch {
 
 struct ParsedBatches {
   std::vector<MetadataBatch> batches;
-  size_t valid_bytes = 0;  // size of all complete batches; less than the input if the last one is truncated
+  size_t valid_bytes = 0;  // size of all complete batches; excludes a partial batch at the end of the input
 };
 // Reads all complete batches in `bytes`. If a batch is corrupt (length, CRC or records), the error gives its position.
 [[nodiscard]] result<ParsedBatches, std::string> read_batches(ByteView bytes);

@@ -79,7 +79,7 @@ std::optional<Server> Observer::bootstrap_server(int32_t id) const {
 }
 
 // Every response reports the leader of the sender's epoch; stale epochs are ignored. Kafka releases before 3.9 omit the
-// endpoint, but their voters are static, so it is in controller.quorum.voters.
+// leader's endpoint, but they support only static voters, so the endpoint can be taken from controller.quorum.voters.
 std::optional<Observer::Retry> Observer::update_leader(const ReportedLeader& reported, ErrorCode error) {
   if (reported.epoch < epoch_.value()) {
     on_request_failed();
@@ -167,7 +167,8 @@ std::variant<Observer::Chunk, Observer::Retry> Observer::on_snapshot_response(
 }
 
 void Observer::on_request_failed() {
-  // Move to the next server even if this one reported a leader, because its view may be permanently stale.
+  // Advance to the next bootstrap server even if the current server reported a leader, because that server's leader
+  // information may be permanently stale.
   next_bootstrap_ = (next_bootstrap_ + 1) % options_.bootstrap.size();
   leader_.reset();
 }

@@ -1,9 +1,9 @@
 // Observer: the fetch state machine of a node that replicates the metadata log from the quorum leader (KIP-595,
 // KIP-630, KIP-853). Used by observers and follower voters. Performs no I/O.
 //
-// The owner sends the request from fetch() or fetch_snapshot() to server(), passes in the response, and performs the
-// returned step. An observer discovers the leader from responses alone. If a server does not respond, it tries the
-// bootstrap servers round-robin. Single-threaded.
+// The caller sends the request built by make_fetch_request() or make_fetch_snapshot_request() to server(), passes in
+// the response, and performs the returned step. An observer discovers the leader from responses alone. If a server does
+// not respond, the observer tries the bootstrap servers round-robin. Single-threaded.
 #pragma once
 
 #include <cstdint>
@@ -54,8 +54,8 @@ struct LogEnd {
 
 class Observer {
  public:
-  // Append the records, if any. Everything below `high_watermark` is committed; it is -1 if the leader does not know it
-  // yet.
+  // Append the records, if any. All records below `high_watermark` are committed; the value is -1 if the leader does
+  // not know its high watermark yet.
   struct Append {
     ByteView records;
     LeaderEpoch leader_epoch;
@@ -93,7 +93,7 @@ class Observer {
   void set_bootstrap(std::vector<Server> servers);
 
   [[nodiscard]] protocol::FetchRequest fetch(const LogEnd& log) const;
-  // The records in the step are views into the response.
+  // Returns the next step. The records in an Append step are views into `response`, which must outlive them.
   [[nodiscard]] Step on_fetch_response(const protocol::FetchResponse& response);
 
   // Snapshots are downloaded in chunks; `position` is the number of bytes received so far.
@@ -102,7 +102,7 @@ class Observer {
     ByteView bytes;
     int64_t size_bytes = 0;  // total snapshot size
   };
-  // On Retry, abandon the download and return to fetch().
+  // On Retry, the caller must abandon the download and resume sending Fetch requests.
   [[nodiscard]] std::variant<Chunk, Retry> on_snapshot_response(const protocol::FetchSnapshotResponse& response,
                                                                 SnapshotId id, int64_t position);
 

@@ -104,8 +104,9 @@ void Quorum::voters_changed(int64_t now_ms) {
     elections_.set_voters(std::move(keys), now_ms);
 }
 
-// Other surviving voters may have records that this node lacks, from its current epoch or a few later ones. The epoch
-// jump keeps them from mistaking this batch for one of those records.
+// Other surviving voters may have records that this node lacks, from this node's current epoch or slightly later
+// epochs. Jump well past those epochs; otherwise the new batch could have the same offset and epoch as such a record,
+// and the divergence would go undetected.
 Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
   MOLDAU_ASSERT(kraft_version() >= 1);
   (void)elections_.observe_epoch(LeaderEpoch(epoch().value() + take_over_epochs), -1, now_ms);
@@ -118,7 +119,7 @@ Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
 Bytes Quorum::begin_epoch(int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader);
   history_.start_clock(wall_ms);
-  followers_ = {};  // followers may have truncated since the previous epoch
+  followers_ = {};  // reset progress: followers may have truncated their logs since this node last led
   epoch_start_ = flushed_end_ = history_.end();
   high_watermark_ = Offset(-1);
 
@@ -199,8 +200,9 @@ std::optional<VoterChangeError> Quorum::voter_change_error() const {
         protocol::ErrorCode::unsupported_version,
         "The voter set is fixed by controller.quorum.voters, because kraft.version is 0. " +
             upgrade_error().value_or("To change it, upgrade first: moldau cluster features --set kraft.version=1")};
-  // Two concurrent changes could produce disjoint majorities (Raft dissertation, section 4.1). A new leader must also
-  // commit a record in its own epoch first, since a previous leader may have left an uncommitted change on other nodes.
+  // Allow one voter change at a time: two concurrent changes could produce disjoint majorities (Raft dissertation,
+  // section 4.1). A new leader must also commit a record in its own epoch first, since a previous leader may have left
+  // an uncommitted change on other nodes.
   const bool is_committed =
       high_watermark_ > history_.quorum_change_offset() || MOLDAU_MUTANT("two-voter-changes-at-once");
   if (high_watermark_ < Offset(0) || !is_committed)
@@ -306,7 +308,8 @@ RetentionPlan plan_retention(std::vector<SnapshotInfo> snapshots, int64_t log_si
   for (size_t i = 0; i + 1 < snapshots.size(); ++i) {
     const SnapshotInfo& entry = snapshots[i];
     const bool is_over_size = retention_bytes >= 0 && total_bytes > retention_bytes;
-    // The bootstrap snapshot (0-0) covers no log records, so its timestamp is not the age of any record.
+    // A snapshot's age is that of its last record. The bootstrap snapshot covers no log records, so its timestamp is
+    // the time of formatting.
     const bool is_too_old = retention_ms >= 0 && now_ms - entry.last_contained_timestamp_ms > retention_ms;
     if (!is_over_size && !is_too_old) break;
     plan.snapshots_to_delete.push_back(entry.id);

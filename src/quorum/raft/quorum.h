@@ -1,8 +1,8 @@
 // Quorum: one node's Raft state for the metadata quorum (KIP-595, KIP-853): elections, the leader's batches, and the
 // high watermark. Performs no I/O.
 //
-// The owner drives it on one thread, together with the LogHistory of the local metadata log. The leader's own copy of a
-// record counts once it is flushed, and the record is committed once a majority of voters has it.
+// Single-threaded; shares the LogHistory of the local metadata log with its owner. A record is committed once a
+// majority of voters has flushed it; the leader, too, counts toward that majority only after its own flush.
 #pragma once
 
 #include <cstdint>
@@ -65,14 +65,15 @@ class Quorum {
   // Call when an append or truncation may have changed the voter set.
   void voters_changed(int64_t now_ms);
 
-  // For when an operator has declared a majority of voters permanently lost. Returns the batch that makes this node the
-  // sole voter, with its current log.
+  // Returns the batch that makes this node the sole voter, with its current log. Use only when an operator has declared
+  // a majority of voters permanently lost.
   [[nodiscard]] Bytes take_over(int64_t now_ms, int64_t wall_ms);
 
   // --- leader only ---
 
-  // Returns the first batch of this leader's epoch: a LeaderChangeMessage, plus kraft.version and the voters if the log
-  // lacks them. Records from earlier epochs are committed only once this batch is (Raft paper, section 5.4.2).
+  // Returns the first batch of this leader's epoch: a LeaderChangeMessage, plus kraft.version and the voter set if the
+  // log lacks them. Records from earlier epochs count as committed only once this batch is committed (Raft paper,
+  // section 5.4.2).
   [[nodiscard]] Bytes begin_epoch(int64_t wall_ms);
   // Returns a batch with these values (at least one) to append to the log.
   [[nodiscard]] Bytes append(std::span<const Bytes> values, int64_t wall_ms);

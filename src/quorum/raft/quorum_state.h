@@ -17,10 +17,10 @@ struct QuorumState {
   int32_t leader_id = -1;
   int32_t leader_epoch = 0;
   int32_t voted_id = -1;
-  Uuid voted_directory_id;              // version 1
-  std::string cluster_id;               // version 0; Kafka leaves it empty
-  int64_t applied_offset = 0;           // version 0; unused
-  std::vector<int32_t> current_voters;  // version 0
+  Uuid voted_directory_id;              // only in data_version 1
+  std::string cluster_id;               // only in data_version 0; Kafka leaves it empty
+  int64_t applied_offset = 0;           // only in data_version 0; unused
+  std::vector<int32_t> current_voters;  // only in data_version 0
   int16_t data_version = 1;
 
   friend bool operator==(const QuorumState&, const QuorumState&) = default;

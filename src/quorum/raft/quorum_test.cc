@@ -17,7 +17,7 @@ QuorumOptions options_for(std::string_view directory, uint16_t port) {
   return options;
 }
 
-// A quorum with its log's history.
+// A Quorum together with the LogHistory that it refers to.
 struct Member {
   std::unique_ptr<LogHistory> history;
   std::optional<Quorum> quorum;
@@ -70,7 +70,7 @@ TEST(Quorum, the_first_epoch_starts_with_the_same_records_as_in_kafka) {
   EXPECT_EQ(member->quorum->high_watermark(), Offset(3));
 }
 
-TEST(Quorum, a_restart_starts_the_next_epoch_without_repeating_the_voters) {
+TEST(Quorum, restart_begins_next_epoch_without_rewriting_voters_record) {
   Member member = restarted();
   const Offset end = member.end();
   EXPECT_EQ(member.quorum->epoch(), LeaderEpoch(4));
@@ -100,7 +100,7 @@ TEST(Quorum, failed_batch_offsets_are_reused) {
   EXPECT_EQ(member.quorum->high_watermark(), end);
 }
 
-TEST(Quorum, a_changed_listener_updates_the_voters) {
+TEST(Quorum, changed_listener_writes_new_voters_record) {
   const MetadataBatch first = restarted(5555).lead();
   ASSERT_EQ(first.control.size(), 2U);
   const auto voters = voters_of(std::get<protocol::VotersRecord>(first.control[1]));
@@ -194,10 +194,10 @@ TEST(Quorum, voter_changes_apply_immediately_and_one_at_a_time) {
   (void)quorum.change_voters(*add_voter(quorum.voters(), second), 2);
   quorum.on_flush(member->end());
   EXPECT_EQ(quorum.elections().voters().size(), 2U);
-  EXPECT_EQ(quorum.high_watermark(), before) << "the new voter must also replicate it";
+  EXPECT_EQ(quorum.high_watermark(), before) << "the new voter must also replicate the VotersRecord";
   EXPECT_EQ(quorum.voter_change_error()->error, protocol::ErrorCode::request_timed_out);
   quorum.on_fetch({2, id(directory_one)}, member->end(), 3, 3);
-  EXPECT_EQ(quorum.high_watermark(), before) << "a different directory ID";
+  EXPECT_EQ(quorum.high_watermark(), before) << "a fetch with a different directory ID does not count";
   quorum.on_fetch({2, id(directory_two)}, member->end(), 3, 3);
   EXPECT_EQ(quorum.high_watermark(), member->end());
   EXPECT_FALSE(quorum.voter_change_error());

@@ -25,7 +25,7 @@ struct SnapshotId {
   friend auto operator<=>(const SnapshotId&, const SnapshotId&) = default;
 };
 
-// 00000000000000000258-0000000001.checkpoint
+// Returns a name such as 00000000000000000258-0000000001.checkpoint (end offset, then epoch).
 [[nodiscard]] std::string snapshot_file_name(SnapshotId id);
 // Returns null for other files, including unfinished and deleted snapshots (".part", ".deleted").
 [[nodiscard]] std::optional<SnapshotId> parse_snapshot_file_name(std::string_view name);

@@ -14,7 +14,7 @@ std::string write_voter_seal(const VoterSeal& seal) {
   std::string text = fmt::format("version 0\ncreated.ns {}\nflushed {}\ncommitted {}\n", seal.created_ns,
                                  seal.flushed_end.value(), seal.committed_end.value());
   const std::string state = seal.state ? write_quorum_state(*seal.state) : "";
-  if (text.size() + state.size() <= text_bytes) text += state;  // unless there are dozens of voters
+  if (text.size() + state.size() <= text_bytes) text += state;  // fits unless there are dozens of voters
   text.resize(text_bytes, ' ');
   return with_checksum(text + "\n");
 }

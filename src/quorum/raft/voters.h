@@ -23,8 +23,8 @@ struct VoterEndpoint {
   friend bool operator==(const VoterEndpoint&, const VoterEndpoint&) = default;
 };
 
-// The endpoint with this listener name, falling back to the first, because a response that reports a leader must
-// include its address. Null if `endpoints` is empty.
+// Returns the endpoint with this listener name, or null if `endpoints` is empty. Falls back to the first endpoint,
+// because a response that reports a leader must include an address for that leader.
 [[nodiscard]] const VoterEndpoint* find_endpoint(const std::vector<VoterEndpoint>& endpoints, std::string_view name);
 
 struct Voter {
