@@ -76,7 +76,7 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
   shard.unopened.erase(key);
   std::shared_ptr<storage::Log> shared = std::move(*opened_log);
   // With flush.messages or moldau.durable.acks, the high watermark covers flushed records only. After a crash we cannot
-  // tell which records were flushed. Flush all of them before the partition opens, or the high watermark would
+  // tell which records were flushed. Flush the whole log before the partition opens, or the high watermark would
   // temporarily move backward and hide records that clients have already seen.
   const int64_t unflushed = shared->log_end_offset() - shared->recovery_point();
   if (unflushed >= shared->config().flush_messages || (config.durable_acks && unflushed > 0)) {
@@ -93,7 +93,8 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
   co_await apply_partition_state(shard, opened, registration);
 }
 
-// Returns the log without deleting its files, or null if this shard has no such partition.
+// Removes the partition from the shard and returns its log, without deleting any files. Returns null if this shard has
+// no such partition.
 task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, PartitionKey key) {
   shard.unopened.erase(key);
   const auto found = shard.partitions.find(key);
@@ -175,7 +176,8 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
       pending.push_back({topic, &registration, config, is_new});
     }
   }
-  // Role changes come before the potentially slow disk I/O, because clients and other brokers are waiting for them.
+  // The loop above applied the role changes first, because clients and other brokers are waiting for them. The
+  // potentially slow disk I/O comes last.
   co_await drop_partitions(shard, removed);
   if (!pending.empty()) co_await open_partitions(shard, pending);
 }

@@ -10,13 +10,14 @@
 
 namespace moldau::replicas {
 
-// Makes the image visible to clients on every shard before it is applied. Does nothing for the first image.
+// Makes the image visible to clients on every shard before apply_metadata() has acted on it. Does nothing for the first
+// image.
 runtime::task<void> expose_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
 // Returns once every shard has applied the image. Calls must not overlap.
 runtime::task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
-// Retries logs that could not be opened because a disk was full. Maintenance calls this periodically on each shard.
+// Tries again to open the logs that could not be opened because a disk was full. Called periodically on each shard.
 runtime::task<void> retry_unopened(ReplicaShard& shard);
 
 }  // namespace moldau::replicas

@@ -20,7 +20,8 @@ static task<void> flush_all(ReplicaShard& shard) {
     } else if (const auto flushed = co_await log.flush(); !flushed) {
       log_error("{}", flushed.error().message);
     } else if (!MOLDAU_MUTANT("final-snapshot-unsealed")) {
-      (void)co_await log.take_producer_snapshot();  // for the final seal; close() retries and reports any failure
+      // The final seal must cover this snapshot; close() retries and reports any failure.
+      (void)co_await log.take_producer_snapshot();
     }
   }
   for (const auto& [key, future] : shard.futures) {

@@ -5,8 +5,8 @@
 
 namespace moldau::replicas {
 
-// Flushes every log, writes the final checkpoints and closes the logs. No partition may be used during or after the
-// call.
+// Flushes every log, writes the final checkpoints and closes the logs. If `is_clean`, also writes the final seal
+// (integrity checkpoint) of each log directory. No partition may be used during or after the call.
 [[nodiscard]] runtime::task<void> close_logs(Replicas& replicas, bool is_clean);
 
 }  // namespace moldau::replicas

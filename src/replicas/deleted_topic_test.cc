@@ -8,7 +8,7 @@ constexpr int32_t partitions = 100;
 
 // Counts of operations on the log directories.
 struct OperationCounts {
-  int renames = 0;  // of deleted partitions
+  int renames = 0;  // directory renames of deleted partitions
   int syncs = 0;
 };
 

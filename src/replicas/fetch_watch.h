@@ -56,7 +56,7 @@ class FetchWatch final : public PartitionWatch, public std::enable_shared_from_t
     owner_.post([self = shared_from_this()] { self->wake(); });
   }
 
-  // Returns when the watch has fired or the deadline has passed. Call it on the owning shard.
+  // Returns when the watch has fired or the deadline has passed. Must be called on the owning shard.
   [[nodiscard]] runtime::task<void> wait_until(int64_t deadline_us) {
     if (!woken_) (void)co_await changed_.wait_until(deadline_us);
   }

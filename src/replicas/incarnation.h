@@ -1,7 +1,7 @@
-// The marker in a broker's incarnation id. It records that the broker's log manifests were valid at registration,
-// meaning that no other program, such as Apache Kafka, had written to the logs. Because it is stored in the metadata,
-// it survives both the loss of a seal and a crash during startup before the seals are rewritten. See
-// docs/internals/corruption.md.
+// Stores a marker in the low bits of a broker's incarnation id. The marker means that the broker's log manifests were
+// valid at registration: no other program, such as Apache Kafka, had written to the logs. Because the incarnation id is
+// stored in the cluster metadata, the marker survives both the loss of a log directory's seal (integrity checkpoint)
+// and a crash during startup before the seals are rewritten. See docs/internals/corruption.md.
 #pragma once
 
 #include "base/uuid.h"
@@ -10,9 +10,11 @@
 
 namespace moldau::replicas {
 
-// `last`: this broker's registration in the metadata; null if there is none.
+// Whether the incarnation id of this broker's previous registration carries the marker. Pass null if the broker has
+// never registered.
 [[nodiscard]] bool is_marked(const metadata::Broker* last);
-// Returns the random `incarnation_id`, marked if the manifests are valid. Call it before DirectorySet::begin_run().
+// Returns the randomly generated `incarnation_id`, with the marker set if the manifests are valid. Must be called
+// before DirectorySet::begin_run().
 [[nodiscard]] Uuid mark_if_trusted(Uuid incarnation_id, const metadata::Broker* last, const DirectorySet& directories);
 
 }  // namespace moldau::replicas

@@ -1,7 +1,7 @@
-// IoThrottle: a byte rate that several shards share, such as log.cleaner.io.max.bytes.per.second.
+// IoThrottle: a byte rate limit that several shards share, such as log.cleaner.io.max.bytes.per.second.
 //
-// Before or after an I/O, acquire() its bytes and wait until the returned time, or until the rate changes. Unused
-// capacity does not accumulate. Thread-safe; the caller provides the time.
+// Before or after each I/O operation, pass its size to acquire() and wait until the returned time, or until the rate
+// changes. Unused capacity does not accumulate. Thread-safe; the caller provides the current time.
 #pragma once
 
 #include <atomic>
@@ -16,7 +16,8 @@ class IoThrottle {
   void set_bytes_per_second(double rate);
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_.load(std::memory_order_relaxed); }
 
-  // Returns the time at which these and all previously acquired bytes fit the rate, or `now_us` if there is no limit.
+  // Charges `bytes` to the throttle. Returns the time (in microseconds) until which the caller must wait to stay within
+  // the rate limit, or `now_us` if there is no limit.
   [[nodiscard]] int64_t acquire(uint64_t bytes, int64_t now_us);
   // Undoes acquire() for bytes that were not actually transferred.
   void refund(uint64_t bytes);

@@ -9,7 +9,7 @@ TEST(IoThrottle, spreads_bytes_over_time) {
   IoThrottle throttle;
   throttle.set_bytes_per_second(1000);
   EXPECT_EQ(throttle.acquire(500, 1'000'000), 1'500'000);
-  EXPECT_EQ(throttle.acquire(500, 1'000'000), 2'000'000);  // waits for the first
+  EXPECT_EQ(throttle.acquire(500, 1'000'000), 2'000'000);  // queued after the first 500 bytes
   EXPECT_EQ(throttle.acquire(100, 9'000'000), 9'100'000);  // idle time does not accumulate
 }
 

@@ -1,8 +1,8 @@
-// IsrUpdates: sends the ISR changes proposed by this broker's leader replicas to the controller in AlterPartition
-// requests (KIP-497), and routes the results back.
+// AlterPartitionManager: sends the ISR changes proposed by this broker's leader replicas to the controller in
+// AlterPartition requests (KIP-497), and routes each result back to its partition.
 //
-// Owned by the node, on shard 0. Only one request is in flight, because the controller must receive a partition's
-// proposals in order; new proposals are batched into the next request. Kafka: AlterPartitionManager.
+// Owned by the node and used only on shard 0. At most one request is in flight, because the controller must receive a
+// partition's proposals in order; new proposals are batched into the next request. Kafka has a class of the same name.
 #pragma once
 
 #include <unordered_map>
@@ -21,7 +21,7 @@ class IsrUpdates {
 
   // Starts the periodic check for lagging followers (replica.lag.time.max.ms).
   [[nodiscard]] runtime::task<void> start();
-  // Later proposals are dropped.
+  // Stops the periodic check and waits for the request in flight. Later proposals are dropped.
   [[nodiscard]] runtime::task<void> stop();
 
  private:

@@ -19,7 +19,7 @@ static constexpr int64_t registration_retry_ms = 200;
 static constexpr int64_t unfencing_interval_ms = 10;
 static constexpr int64_t shutdown_retry_ms = 50;
 static constexpr int64_t unfencing_timeout_ms = 60'000;
-static constexpr int64_t shutdown_timeout_ms = 60'000;    // if the controller responds
+static constexpr int64_t shutdown_timeout_ms = 60'000;    // overall limit for controlled shutdown
 static constexpr int64_t controller_timeout_ms = 15'000;  // shut down anyway if no controller responds
 
 static int64_t deadline_in(int64_t ms) { return runtime::Shard::current().now_us() + ms * 1000; }
@@ -46,8 +46,8 @@ bool Lifecycle::should_fence_for_full_disk() const {
          });
 }
 
-// Contains the metadata offset that this broker has applied, and the cordoned directories if the controller's list
-// differs.
+// The request contains the metadata offset that this broker has applied. It lists the cordoned directories only if they
+// differ from those in the metadata.
 BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   BrokerHeartbeatRequest request;
   request.broker_id = replicas_.config.node_id.value();

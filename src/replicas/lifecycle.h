@@ -1,7 +1,7 @@
 // Lifecycle: registers this broker with the controller, sends heartbeats, requests fencing and unfencing, and performs
 // controlled shutdown (KIP-631). No other class sends heartbeats. Kafka: BrokerLifecycleManager.
 //
-// Owned by the node, on shard 0.
+// Owned by the node and used only on shard 0.
 #pragma once
 
 #include <utility>
@@ -21,8 +21,9 @@ class Lifecycle {
   // initial.broker.registration.timeout.ms while the previous process's session is still active or the controllers are
   // unreachable. Returns an actionable error message on failure.
   [[nodiscard]] runtime::task<result<void, std::string>> register_broker(protocol::BrokerRegistrationRequest request);
-  // Returns once the controller has unfenced this broker, so that it may lead partitions. Call it when all logs are
-  // open.
+  // Returns once the controller has unfenced this broker, which allows the broker to lead partitions. Call this when
+  // all logs are open. Returns an error message if the controller rejects the heartbeat or the broker is still fenced
+  // after 60 s.
   [[nodiscard]] runtime::task<result<void, std::string>> unfence();
   // Reports offline and cordoned log directories to the controller. Call DirectoryAssignments::send() first: the
   // controller elects new leaders only for partitions that its metadata assigns to a failed directory. Returns an error
@@ -34,11 +35,13 @@ class Lifecycle {
   // Stops sending heartbeats after a failed startup.
   [[nodiscard]] runtime::task<void> stop() { return heartbeats_.stop(); }
 
-  // Builds the next heartbeat. While a log directory is full, it requests fencing so that other brokers take over.
+  // Builds the next heartbeat request. While a log directory is full, the request asks the controller to fence this
+  // broker, provided that other brokers can take over its partitions.
   [[nodiscard]] protocol::BrokerHeartbeatRequest heartbeat() const;
-  // Reported in subsequent heartbeats.
+  // Sets the brokers that this broker cannot reach. Subsequent heartbeats report them to the controller.
   void set_unreachable_brokers(std::vector<int32_t> brokers) { unreachable_brokers_ = std::move(brokers); }
-  // The controller keeps this broker fenced because of a network partition between it and these brokers.
+  // The brokers from which, according to the controller, a network partition separates this broker. The controller
+  // keeps this broker fenced for that reason.
   [[nodiscard]] const std::vector<int32_t>& isolated_from() const { return isolated_from_; }
 
  private:
@@ -51,7 +54,7 @@ class Lifecycle {
 
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;
-  bool wants_fence_ = true;                                     // until the logs are open
+  bool wants_fence_ = true;                                     // true until the logs are open
   protocol::ErrorCode last_error_ = protocol::ErrorCode::none;  // from the last heartbeat
   std::vector<int32_t> unreachable_brokers_;
   std::vector<int32_t> isolated_from_;

@@ -6,7 +6,8 @@ namespace moldau::replicas {
 namespace {
 
 // Controlled shutdown completes once the other brokers have passed the metadata offset of the leadership changes. If
-// they reported the received offset instead of the applied one, the old leader would stop before they took over.
+// brokers reported the received offset instead of the applied offset, the old leader would stop before the new leaders
+// took over.
 TEST(Lifecycle, heartbeat_reports_the_offset_applied_by_all_shards) {
   Machine machine;
   machine.run([](TestBroker& broker) -> task<void> {

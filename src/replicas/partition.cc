@@ -41,8 +41,8 @@ Partition::RoleChange Partition::apply_state(const metadata::Partition& registra
   leader_epoch_ = registration.leader_epoch;
   leader_id_ = registration.leader;
   has_directory_ = !registration.directory_of(context_.options.broker).is_reserved_directory();
-  // With three in-sync replicas the log end offset need not be persisted: any two nodes that restart after a crash can
-  // compare their logs (unclean_shutdown.h).
+  // With three or more in-sync replicas the log end offset need not be persisted: any two of them that restart after a
+  // crash can detect a lost log tail by comparing their logs (unclean_shutdown.h).
   log_->set_persist_end_offset(registration.replicas.size() > 1 && registration.isr.size() < 3);
   if (!MOLDAU_MUTANT("new-state-not-announced")) fire_watches();
   if (leader_id_ != context_.options.broker) {
@@ -185,7 +185,7 @@ Offset Partition::local_end_offset() {
 
 void Partition::maybe_advance_high_watermark() {
   // A removed replica must not expose or acknowledge more records. Group commits also skip the log of a deleted topic,
-  // so requesting one would loop forever.
+  // so requesting a group commit here would loop forever.
   if (is_retired_ || !leader_state_) return;
   const auto to = leader_state_->high_watermark(local_end_offset(), min_insync_replicas_, Shard::current().now_ms(),
                                                 *context_.brokers);
@@ -332,7 +332,8 @@ task<AppendResult> Partition::complete_append(const storage::AppendInfo& info, A
           Shard::current().now_us() + context_.session_timeout_ms * 250;  // 1/4 of the timeout
       outcome.error = co_await waiters_.wait(end, std::min(options.deadline_us, next_check_us));
       if (outcome.error != ErrorCode::request_timed_out || next_check_us >= options.deadline_us) break;
-      // If this leader has lost contact with both controllers and followers, send the producer to find the new leader.
+      // If this leader has lost contact with both the controllers and its followers, return NOT_LEADER_OR_FOLLOWER so
+      // that the producer looks up the new leader.
       outcome.error = may_serve_as_leader() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
       if (outcome.error != ErrorCode::none) break;
     }
@@ -394,12 +395,12 @@ task<bool> Partition::confirm_leadership() {
 task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   const auto self = shared_from_this();
   // A consumer that is ahead of this log may have read from a new leader that this broker does not know about yet.
-  // OFFSET_OUT_OF_RANGE would make it reset its position.
+  // OFFSET_OUT_OF_RANGE would make the consumer reset its position, so confirm leadership first.
   if (!options.follower && leader_state_ && offset > log_->log_end_offset() && !co_await confirm_leadership())
     co_return ReadResult{.error = unavailable_error()};
   const std::shared_ptr<storage::Log> log = log_;
-  // During log comparison (unclean_shutdown.h), a corrupt log may extend the other broker's log, but must never make it
-  // truncate.
+  // During log comparison after an unclean shutdown (unclean_shutdown.h), a corrupt replica may supply records that the
+  // other broker lacks, but must never cause that broker to truncate.
   const bool is_corrupt = !leader_state_ && log->corruption().needs_truncation();
   if (is_corrupt && !options.follower) co_return ReadResult{.error = unavailable_error()};
   ReadResult outcome{.high_watermark = log->high_watermark().value(),
@@ -407,7 +408,8 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
                      .log_start_offset = log->log_start_offset().value()};
   if (options.last_fetched_epoch >= 0) {
     const auto end = log->end_offset_for_epoch(LeaderEpoch(options.last_fetched_epoch));
-    // The fetcher's epoch is newer than any in this log, so it has to look up this log's end offset.
+    // The fetcher's epoch is newer than any epoch in this log. OFFSET_OUT_OF_RANGE makes the fetcher look up this
+    // replica's log end offset.
     if (!end) co_return ReadResult{.error = ErrorCode::offset_out_of_range};
     // KIP-101, KIP-279: the logs have diverged if this log lacks the fetcher's last epoch or ends it before the fetch
     // offset. Offsets alone cannot show this, because different leaders may write different records at the same offset.
@@ -427,7 +429,8 @@ task<ReadResult> Partition::read(Offset offset, ReadOptions options) {
   }
   const auto limit = static_cast<uint32_t>(std::min<uint64_t>(options.max_bytes, INT32_MAX));
   const int32_t epoch = leader_epoch_;
-  // Another replica is fetching its missing records. It truncates fully if this log starts after its log end offset.
+  // A replica fetches from a leaderless partition to recover records after an unclean shutdown. Serve it from the log
+  // start offset at the earliest; the fetching replica truncates fully if its own log ends before that offset.
   const bool is_leaderless = options.follower && leader_id_ == metadata::no_leader;
   if (is_leaderless) offset = std::max(offset, log->log_start_offset());
   if (auto tail = log->read_tail(offset, std::min(options.max_bytes, options.max_copied_bytes), isolation)) {
@@ -464,7 +467,8 @@ ErrorCode Partition::update_follower_fetch_state(const FollowerIdentity& followe
                                          .broker_epoch = follower.broker_epoch,
                                          .offset = offset,
                                          .log_start = follower.log_start};
-  // If this fetch is stale, wake the follower's current fetch session so that it reports its offset again.
+  // A fetch offset that moves backward may come from a stale request. Wake the follower's current fetch session so that
+  // the session reports the actual offset again.
   if (leader_state_->is_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
     follower_watches_.fire(follower.watch);
   const ErrorCode error = leader_state_->on_fetch(fetch, Shard::current().now_ms(), *context_.brokers);
@@ -497,7 +501,8 @@ void Partition::observe_log() {
   publish_changes();
 }
 
-// Compares snapshots instead of relying on callers, so that no code path that changes the log can miss a wakeup.
+// Fires the watches if the visible log state has changed. Compares with the last published state instead of relying on
+// callers, so that no code path that changes the log can miss a wakeup.
 void Partition::publish_changes() {
   const VisibleLog now{.start = log_->log_start_offset(),
                        .last_stable = log_->last_stable_offset(),

@@ -25,14 +25,16 @@ struct PartitionMetrics {
 // of a shard.
 struct LeadershipContext {
   replication::LeaderOptions options;
-  // When this node's metadata was last known to be up to date, and how long after that another leader may be elected.
+  // When this node's metadata was last known to be up to date. Another leader may be elected `session_timeout_ms` after
+  // that time.
   const std::atomic<int64_t>* metadata_caught_up_us = nullptr;
   int64_t session_timeout_ms = 9'000;
   const replication::Brokers* brokers = nullptr;
-  ReplicationThrottle* throttle = nullptr;                                // leader-side quota; may be null
-  ThrottledReplicas throttled_replicas;                                   // leader.replication.throttled.replicas
-  storage::TailCache* tail_cache = nullptr;                               // may be null
-  std::function<void(Partition&, replication::IsrProposal)> propose_isr;  // completed by Partition::on_isr_result()
+  ReplicationThrottle* throttle = nullptr;   // leader-side quota; may be null
+  ThrottledReplicas throttled_replicas;      // leader.replication.throttled.replicas
+  storage::TailCache* tail_cache = nullptr;  // may be null
+  // The result goes to Partition::on_isr_result().
+  std::function<void(Partition&, replication::IsrProposal)> propose_isr;
 };
 
 }  // namespace moldau::replicas

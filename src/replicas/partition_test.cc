@@ -144,7 +144,7 @@ TEST(Partition, consumer_does_not_read_uncommitted_records) {
   });
 }
 
-// As above, but using the topic's flush.messages instead of group commit.
+// Unflushed records also stay invisible when the topic uses flush.messages instead of group commit.
 TEST(Partition, hides_unflushed_records_with_flush_messages) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.partition->set_group_commit(nullptr);
@@ -185,7 +185,7 @@ TEST(Partition, sole_isr_member_serves_without_controller_only_if_no_other_repli
     const std::atomic<int64_t> long_ago{0};
     world.context.metadata_caught_up_us = &long_ago;
     world.become_leader(1, 1, {self, 2, 3});
-    EXPECT_TRUE(world.partition->may_serve_as_leader()) << "it was just elected";
+    EXPECT_TRUE(world.partition->may_serve_as_leader()) << "a newly elected leader must serve clients";
     co_await runtime::sleep_ms(world.context.session_timeout_ms + 1);
     world.partition->set_min_insync_replicas(1);
     EXPECT_TRUE(world.partition->may_serve_as_leader());
@@ -209,7 +209,8 @@ TEST(Partition, producer_does_not_wait_on_isolated_leader) {
   });
 }
 
-// Otherwise a consumer that has read from the new leader would reset its offset, and skip or reprocess records.
+// If a deposed leader returned OFFSET_OUT_OF_RANGE, a consumer that has read from the new leader would reset its
+// offset, and skip or reprocess records.
 TEST(Partition, only_confirmed_leader_returns_offset_out_of_range) {
   with_partition([](PartitionWorld& world) -> task<void> {
     std::atomic<int64_t> metadata_caught_up_us{0};
@@ -258,7 +259,8 @@ TEST(Partition, produce_is_not_acknowledged_after_leadership_is_lost_and_regaine
   });
 }
 
-// Otherwise the record's epoch would contradict the leader epoch cache, and followers would truncate forever.
+// If the new epoch started before the in-flight write completed, that record's epoch would contradict the leader epoch
+// cache, and followers would truncate forever.
 TEST(Partition, leader_epoch_starts_after_last_write_of_previous_epoch) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const storage::Log& log = world.partition->log();
@@ -280,8 +282,8 @@ TEST(Partition, leader_epoch_starts_after_last_write_of_previous_epoch) {
   });
 }
 
-// This is the follower's last fetched epoch. If it sent the new epoch, the leader could not detect a diverging last
-// record.
+// A follower sends the log's latest epoch as its last fetched epoch. If it sent the new leader's epoch instead, the
+// leader could not detect that the follower's last record diverges.
 TEST(Partition, new_follower_keeps_epoch_of_its_last_record) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);
@@ -294,10 +296,10 @@ TEST(Partition, new_follower_keeps_epoch_of_its_last_record) {
   });
 }
 
-// Its records would be interleaved with the new leader's.
+// If a deposed leader finished a pending append, those records would be interleaved with the new leader's records.
 TEST(Partition, deposed_leader_stops_writing) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    world.append(-1);  // writes the leader epoch checkpoint first
+    world.append(-1);  // suspends to write the leader epoch checkpoint before the record
     metadata::Partition next;
     next.leader = 2;
     next.leader_epoch = next.partition_epoch = 1;
@@ -314,7 +316,7 @@ TEST(Partition, pending_produce_fails_with_not_leader_when_partition_is_retired)
     co_await world.wait_for_append();
     world.partition->retire();
     co_await world.clients.join();
-    EXPECT_EQ(world.partition->log().high_watermark(), Offset(0));  // it did not wait for the flush
+    EXPECT_EQ(world.partition->log().high_watermark(), Offset(0));  // the request failed before the flush
     EXPECT_EQ(world.append_result->error, ErrorCode::not_leader_or_follower);
     EXPECT_EQ(world.append_result->base_offset, -1);
   });
@@ -382,7 +384,7 @@ TEST(Partition, mismatched_leader_epoch_is_fenced_or_unknown) {
   });
 }
 
-// Group commit skips logs that are being deleted, so a partition that kept requesting one would spin forever.
+// Group commit skips logs that are being deleted, so a partition that kept requesting group commits would spin forever.
 TEST(Partition, deleted_partition_does_not_request_group_commit) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.partition->retire();

@@ -1,7 +1,7 @@
 // PeerReplica: a connection to a broker that hosts another replica, for reading partitions outside of normal
 // replication.
 //
-// Used on the partition's shard. Close it before joining the scope it was opened with.
+// Used on the partition's owning shard. Call close() before joining the scope that was passed to connect().
 #pragma once
 
 #include <memory>
@@ -18,14 +18,15 @@ inline constexpr int32_t debugging_consumer_id = -2;
 
 class PeerReplica {
  public:
-  // The broker must be registered. Times out after three seconds.
+  // Connects to `broker` over the inter-broker listener. Fails if that broker is not registered, or after three
+  // seconds.
   static runtime::task<client::client_result<PeerReplica>> connect(ReplicaShard& shard, runtime::Scope& scope,
                                                                    int32_t broker);
 
   struct FetchOptions {
     Offset from;
-    // A consumer fetch returns committed records and the list of aborted transactions. A replica fetch reads a
-    // leaderless partition up to its log end offset.
+    // If false, fetches as a consumer: returns committed records and the list of aborted transactions. If true, fetches
+    // as a replica: reads a leaderless partition up to its log end offset.
     bool as_replica = false;
     LeaderEpoch last_epoch = no_leader_epoch;  // epoch of the record before `from` (KIP-595)
   };
@@ -40,7 +41,8 @@ class PeerReplica {
    private:
     client::DecodedResponse<protocol::FetchResponse> response_;
   };
-  // An error code in the response is returned as an error.
+  // Sends one Fetch request. Fails with NETWORK_EXCEPTION if there is no response, or with the response's top-level or
+  // partition error code.
   runtime::task<storage::log_result<FetchResult>> fetch(const Partition& partition, FetchOptions options) const;
 
   void close() const { connection_->close(); }

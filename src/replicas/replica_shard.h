@@ -55,24 +55,24 @@ struct ReplicaShard {
   bool has_applied_image = false;  // an image has been applied, not just received
   KnownBrokers brokers{image};
   LeadershipContext leadership;
-  // Derived from `image`.
+  // Effective configs, derived from the metadata image.
   metadata::EffectiveConfig config{metadata::ConfigMap{}};
   metadata::TopicConfig topic_defaults;  // for settings that a topic does not override
   storage::ProducerStateConfig producers;
   storage::TailCache tail_cache;
   storage::OpenFiles open_files;
-  // Declared after open_files, because logs close their files there when they are destroyed.
+  // Declared after `open_files`, because a log's destructor closes its files through that cache.
   std::map<std::string, storage::GroupCommit> group_commits;  // by log directory
   std::unordered_map<PartitionKey, std::shared_ptr<Partition>, PartitionKeyHash> partitions;
   // Future logs of partitions that are being moved to another log directory (AlterReplicaLogDirs).
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> futures;
   // Partitions whose log could not be opened. The value is true if the error is retriable, such as a full disk.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
-  // State of the replica fetchers that must outlive any one of them.
+  // Replication state that is kept on the shard because it must outlive any individual replica fetcher.
   ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
   std::unordered_map<PartitionKey, FetchStall, PartitionKeyHash> fetch_stalls;  // in the current leader epoch
   runtime::Mutex open_mutex;  // serializes metadata changes and retries of unopened logs
-  // These two let periodic work avoid scanning every partition.
+  // The next two members let periodic tasks avoid scanning every partition.
   bool uses_flush_ms = false;        // flush.ms has been set on some partition
   runtime::Signal corruption_found;  // signaled every second while any log is corrupt (withdrawals.h)
 

@@ -25,7 +25,7 @@ class DirectorySet;
 
 class Replicas {
  public:
-  // `environment` and `loaded` must outlive this object.
+  // `environment` and `loaded_config` must outlive this object.
   Replicas(runtime::Environment& environment, const metadata::LoadedConfig& loaded,
            client::SecurityPtr broker_security = nullptr);
   ~Replicas();
@@ -34,7 +34,7 @@ class Replicas {
   const metadata::NodeConfig& config;
   const metadata::ConfigMap& static_config;   // all configs set at startup
   client::SecurityPtr inter_broker_security;  // security settings for inter-broker connections
-  runtime::TrustedClock clock;                // determines record age; ClockMonitor guards it against jumps
+  runtime::TrustedClock clock;                // used to compute record age; ClockMonitor guards against clock jumps
   ReplicationThrottle leader_throttle;        // leader.replication.throttled.rate
   ReplicationThrottle follower_throttle;      // follower.replication.throttled.rate
   runtime::PerShard<ReplicaShard> shards;
@@ -56,12 +56,14 @@ class Replicas {
   }
   [[nodiscard]] ReplicaShard& first_shard() const { return shards.first(); }
   [[nodiscard]] int64_t wall_clock_ms() const { return environment.wall_clock_ms(); }
-  // This broker's registration in the latest metadata, or null before it has registered. On shard 0.
+  // This broker's registration in the latest metadata, or null before the broker has registered. Must be called on
+  // shard 0.
   [[nodiscard]] const metadata::Broker* self() const;
   // The node's effective configuration: per-broker dynamic configs override cluster-wide defaults, which override the
   // static config.
   [[nodiscard]] metadata::EffectiveConfig effective_config(const metadata::MetadataImage& image) const;
-  // Reads a dynamic-only rate config, per-broker or cluster-wide. Returns INT64_MAX if it is not set.
+  // Reads a throttle rate (in bytes per second) that can only be set dynamically, per broker or cluster-wide. Returns
+  // INT64_MAX if the config is not set.
   [[nodiscard]] int64_t dynamic_rate(const metadata::MetadataImage& image, std::string_view key) const;
 
  private:

@@ -23,8 +23,8 @@ class Subscriber {
   virtual runtime::task<void> opened(ReplicaShard&, Partition&, const metadata::Partition& /*registration*/) {
     return runtime::ready();
   }
-  // This node is now the leader, in Partition::leader_epoch(). A leader epoch bump triggers resigned() followed by
-  // another call.
+  // This node is now the leader, in Partition::leader_epoch(). A leader epoch bump triggers resigned() and then
+  // became_leader() again.
   virtual runtime::task<void> became_leader(ReplicaShard&, Partition&) { return runtime::ready(); }
   // Another broker is now the leader, or there is no leader. Called for each leader epoch, and when moldau.durable.acks
   // changes.

@@ -15,7 +15,7 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
     config.cleanup_compact = false;
     config.cleanup_delete = true;
   }
-  if (topic == protocol::schedule_state_topic) {  // its oldest entry may still be needed
+  if (topic == protocol::schedule_state_topic) {  // even the oldest schedule state may still be needed
     config.cleanup_compact = true;
     config.cleanup_delete = false;
   }
@@ -51,7 +51,7 @@ storage::LogConfig log_config(const metadata::TopicConfig& config) {
   log.delete_retention_ms = config.delete_retention_ms;
   log.is_schedule = config.is_schedule();
   if (log.is_schedule) {
-    log.is_compacted = false;  // Apache Kafka's controller would allow it
+    log.is_compacted = false;  // Apache Kafka's controller would accept a compacted schedule topic
     if (log.retention_ms < 0) log.retention_ms = config.schedule.retention_ms;
   }
   return log;

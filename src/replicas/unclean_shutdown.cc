@@ -57,7 +57,8 @@ class LogComparison {
   LogComparison(ReplicaShard& shard, std::shared_ptr<Partition> partition)
       : shard_(&shard), partition_(std::move(partition)), log_(partition_->shared_log()) {}
 
-  // The leader, or all other replicas if there is no leader. Empty if this broker cannot be elected.
+  // The brokers whose logs remain to be compared: the leader, or all other replicas if there is no leader. Empty if
+  // this broker cannot be elected.
   [[nodiscard]] std::vector<int32_t> brokers_to_query() const {
     const metadata::Partition* state = registration();
     if (state == nullptr || is_settled_ || log_->is_offline()) return {};
@@ -109,14 +110,14 @@ class LogComparison {
     return log_->leader_epochs().epoch_of(log_->log_end_offset() - 1).value_or(no_leader_epoch);
   }
 
-  // The log whose last record has the higher epoch, or else the longer log, is more up to date (Raft paper, section
-  // 5.4.1).
+  // Fetches missing records if the peer's log is more up to date: its last record has a higher epoch, or the epochs are
+  // equal and its log is longer (Raft paper, section 5.4.1).
   task<log_result<>> fetch_missing(PeerReplica peer) {
     for (bool has_appended = false;;) {
       const Offset end = log_->log_end_offset();
       const auto response = co_await peer.fetch(*partition_, {end, true, last_epoch()});
       if (!response && response.error().code == ErrorCode::offset_out_of_range)
-        co_return log_result<>{};  // ours is newer
+        co_return log_result<>{};  // the local log is more up to date
       if (!response) co_return fail(response.error());
       if (partition_->leader_id() != metadata::no_leader)
         co_return log_result<>{};  // there is a leader, so the replica fetcher takes over
@@ -139,7 +140,8 @@ class LogComparison {
       has_appended = true;
       if (Offset(data.log_start_offset) > end)
         MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(load_be<int64_t>(records.data())), epoch));
-      // The other replica may have removed a tombstone whose deleted record is still in this log.
+      // Compaction on the other replica may have removed a tombstone for a key that is still in this log. Appending the
+      // remaining records would resurrect that key.
       if (log_->config().is_compacted && has_gaps(records, end)) {
         log_->record_corruption({.from = Offset(0)}, "another replica has compacted records that this one lacks");
         break;
@@ -171,10 +173,10 @@ class LogComparison {
   std::shared_ptr<Partition> partition_;
   std::shared_ptr<Log> log_;
   std::set<int32_t> compared_;
-  bool is_settled_ = false;  // compared with an eligible replica
+  bool is_settled_ = false;  // the log has been compared with an eligible replica
 };
 
-// One connection serves all logs.
+// Compares the pending logs with the replicas on `broker`, over a single connection.
 task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<LogComparison>& pending) {
   runtime::Scope scope;
   if (const auto peer = co_await PeerReplica::connect(shard, scope, broker)) {

@@ -4,14 +4,15 @@
 // records are lost if only the process crashed, or with moldau.durable.acks. In those cases the broker registers as if
 // it had shut down cleanly.
 //
-// However, its exact log end offsets may not be recorded on disk, so a log with a lost tail can look intact. Before the
-// broker can become leader, it therefore compares each log for which it is eligible with the other replicas, and
-// fetches any missing records. Assuming corruption on at most one node, either this log or that of any other eligible
-// replica is complete.
+// However, the exact log end offsets may not be recorded on disk, so a log that has lost its tail can look intact.
+// Before the broker can become leader, it therefore compares the log of each partition that it is eligible to lead with
+// the other replicas, and fetches any missing records. Comparing with one other eligible replica is enough: assuming
+// corruption on at most one node, one of the two logs is complete.
 //
-// With moldau.durable.acks each log directory has a marker file, `.moldau_kept`, which Apache Kafka ignores. It lists
-// the broker incarnations whose acknowledged records are all in the logs. Owned by the node, on shard 0. See
-// docs/internals/durability.md.
+// With moldau.durable.acks each log directory has a marker file, `.moldau_kept`, which Apache Kafka ignores. The file
+// lists the broker incarnations whose acknowledged records are all in the logs. See docs/internals/durability.md.
+//
+// Owned by the node and used only on shard 0.
 #pragma once
 
 #include <string>
@@ -27,8 +28,8 @@ class UncleanShutdown {
  public:
   explicit UncleanShutdown(Replicas& replicas) : replicas_(replicas) {}
 
-  // Await this before the broker registers with this incarnation id. Returns whether its logs contain every record that
-  // it had acknowledged. `image` is the metadata before registration.
+  // Returns whether the local logs contain every record that this broker acknowledged before the restart. Await this
+  // before the broker registers with `incarnation`. `image` is the metadata before registration.
   [[nodiscard]] runtime::task<bool> has_kept_records(const metadata::MetadataImage& image, Uuid incarnation);
 
   // Compares the logs with other replicas. Await this once the logs are open and inter-broker requests are being

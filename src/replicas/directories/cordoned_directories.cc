@@ -12,7 +12,7 @@ task<void> CordonedDirectories::broker_settings_changed(const metadata::Metadata
   const metadata::ConfigMap config = replicas_.effective_config(image);
   std::vector<std::string> cordoned_paths;
   if (image.metadata_version().has_cordoned_log_dirs()) cordoned_paths = metadata::cordoned_log_dirs(config);
-  // The config uses the same spelling as log.dirs, where paths may be relative.
+  // cordoned.log.dirs spells paths as log.dirs does, so they may be relative. Map them to the resolved paths.
   const std::vector<std::string> configured_paths = metadata::configured_log_dirs(config);
   const std::vector<std::string>& paths = replicas_.config.logs.log_dirs;
   for (size_t i = 0; i < std::min(configured_paths.size(), paths.size()); ++i)

@@ -2,7 +2,7 @@
 // reports them to the controller. If all directories of a broker are cordoned, the controller creates no partitions
 // there. Existing partitions are still served.
 //
-// Owned by the node, on shard 0. The config is dynamic.
+// Owned by the node and used only on shard 0. cordoned.log.dirs is a dynamic config.
 #pragma once
 
 #include "replicas/lifecycle.h"
@@ -14,9 +14,10 @@ class CordonedDirectories final : public Subscriber {
  public:
   CordonedDirectories(Replicas& replicas, Lifecycle& lifecycle) : replicas_(replicas), lifecycle_(lifecycle) {}
 
-  // Applies the current value of the config. Below metadata.version 4.3-IV0 no directory is cordoned.
+  // Applies the current value of cordoned.log.dirs. Below metadata.version 4.3-IV0 no directory is cordoned.
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  // Reports every change from now on. Until then the heartbeat that unfences the broker reports the state.
+  // Starts reporting each change to the controller. Changes before this call are reported by the heartbeat that
+  // unfences the broker.
   void start() { is_reporting_enabled_ = true; }
   [[nodiscard]] runtime::task<void> stop();
 

@@ -17,7 +17,7 @@ task<void> DirectoryAssignments::opened(ReplicaShard&, Partition& partition, con
   const Uuid directory = replicas_.directories->find(partition.log().log_dir())->id;
   const int32_t self = replicas_.config.node_id.value();
   if (registration.directory_of(self) == directory || registration.is_lost(self))
-    return runtime::ready();  // see Withdrawals
+    return runtime::ready();  // Withdrawals reassigns replicas marked as lost
   const PartitionKey key{partition.topic_id(), partition.index()};
   return runtime::call_on(replicas_.first_shard().shard, [this, key, directory] {
     enqueue(key, directory);
@@ -38,7 +38,7 @@ task<void> DirectoryAssignments::stop() {
 }
 
 task<void> DirectoryAssignments::send_until_done() {
-  co_await runtime::yield();  // collect all assignments of this turn in one request
+  co_await runtime::yield();  // batch the assignments of this event loop iteration into one request
   while (!stopping_ && !pending_.empty()) {
     if (co_await send()) continue;
     (void)co_await stop_requested_.wait_until(replicas_.first_shard().shard.now_us() + retry_ms * 1000);

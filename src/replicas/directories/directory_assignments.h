@@ -1,8 +1,8 @@
 // DirectoryAssignments: reports a replica's log directory to the controller if the assignment in the metadata is
 // different or missing (KIP-858).
 //
-// Owned by the node, on shard 0. Queued assignments are sent in the background, batched into one AssignReplicasToDirs
-// request, and retried if the request fails. Kafka: AssignmentsManager.
+// Owned by the node and used only on shard 0. Queued assignments are sent in the background, batched into one
+// AssignReplicasToDirs request, and retried if the request fails. Kafka: AssignmentsManager.
 #pragma once
 
 #include <unordered_map>

@@ -33,7 +33,8 @@ void collect(const storage::Log& log, SealsByDirectory& into) {
       {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = log.seal()});
 }
 
-// Includes future logs. As in Kafka, their checkpoint entries use the plain topic and partition.
+// Collects the seal entry of every log on the shard, including future logs. As in Kafka, a future log's checkpoint
+// entries use the plain topic name and partition.
 SealsByDirectory collect_shard_seals(const ReplicaShard& shard) {
   SealsByDirectory all;
   for (const auto& [key, partition] : shard.partitions) {
@@ -71,7 +72,8 @@ void keep_unopened(const LogDir& directory, CheckpointEntries& entries) {
   std::ranges::sort(entries.seals, {}, name_of);
 }
 
-// Sorts once for all checkpoint files, and sorts only pointers: this runs every few seconds, even for idle partitions.
+// Merges the entries of all shards for one log directory. Sorts once for all checkpoint files, and sorts only pointers,
+// because this runs every few seconds even for idle partitions.
 CheckpointEntries merge_seals(std::vector<SealsByDirectory>& per_shard, const std::string& path) {
   std::vector<storage::SealEntry*> sorted;
   for (SealsByDirectory& shard_seals : per_shard)
@@ -160,8 +162,8 @@ task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Of
 task<storage::log_result<LogDir*>> DirectorySet::place_log(Replicas& replicas, const LogSpec& spec) {
   LogDir* target = choose_directory(spec);
   if (target == nullptr) co_return target;
-  // Thousands of partitions may be recreated together. The first one purges all deleted partitions from the
-  // checkpoints; otherwise each would rewrite the files.
+  // Thousands of partitions may be recreated together. Placing the first log purges all deleted partitions from the
+  // checkpoints; otherwise every new log would rewrite the checkpoint files.
   if (spec.is_new && is_checkpointed(*target, spec)) co_await prune_checkpoints(replicas);
   const auto removed = co_await remove_checkpoint_entries(*target, spec);
   if (removed) co_return target;
@@ -188,7 +190,8 @@ task<storage::log_result<>> DirectorySet::remove_checkpoint_entries(LogDir& dire
   const auto remove_entry = [&](Offsets& written, auto write) {
     return rewrite_without(*directory.files, written, spec, write);
   };
-  // Keep the seal entry during startup, when it is the evidence that a log is missing.
+  // During startup, keep the partition's entry in the seal: that entry is the evidence that the original log is
+  // missing.
   if (const auto* sealed = directory.written_seal.find(spec.topic, spec.partition);
       sealed != nullptr && sealed->topic_id == spec.topic_id && !loading_) {
     storage::DirectorySeal seal = directory.written_seal;

@@ -88,7 +88,8 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const LogSpe
   co_return log;
 }
 
-// Chooses between two current logs of the same partition, and deletes the other or renames it to "-stray".
+// Chooses between two current logs of the same partition. The discarded log is deleted, or renamed with the "-stray"
+// suffix if it has records that the chosen log lacks.
 task<LogPtr> DirectorySet::resolve_duplicate(ReplicaShard& shard, const LogSpec& spec, LogPtr log, LogPtr other) {
   const LogDir* assigned = find(spec.directory);
   const storage::LogChoice choice =
@@ -161,7 +162,8 @@ task<log_result<LogPtr>> DirectorySet::create_log(ReplicaShard& shard, const Log
     return fail(storage::Error(ErrorCode::kafka_storage_error, std::move(reason)));
   };
   if (!spec.is_new && (!spec.has_leader || any_offline())) {
-    // If a directory is missing, the log may be there. An empty log elsewhere would hide its records.
+    // The log may be in a directory that is missing or offline. Creating an empty log elsewhere would hide the existing
+    // records.
     if (!spec.directory.is_reserved_directory() && find(spec.directory) == nullptr)
       co_return storage_error(
           fmt::format("it is in the log directory with id {}, which is offline or missing from log.dirs. Restore that "
@@ -202,7 +204,7 @@ task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, LogSpec spe
   } else if (!log && future) {
     const LogDir* assigned = find(spec.directory);
     if (any_offline() && (assigned == nullptr || assigned->path() != future->log_dir())) {
-      co_await future->abandon();  // the original may be in the offline directory
+      co_await future->abandon();  // the current log may be in the offline directory
     } else {
       log_error(
           "the log of {} is missing: using future log {} from an unfinished replica move instead. Any records from "

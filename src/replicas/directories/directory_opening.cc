@@ -54,7 +54,7 @@ task<Outcome> reject_duplicate_paths(runtime::FileSystem& files, const std::vect
   for (const std::string& configured_path : paths) {
     const std::string path = trimmed(configured_path);
     const auto identity = co_await files.identity(path);
-    if (!identity) continue;  // opening it will report the error
+    if (!identity) continue;  // opening the directory will report the error
     const auto [first, is_new] = paths_by_identity.emplace(*identity, path);
     if (!is_new && first->second == path)
       co_return fail(fmt::format("log.dirs lists {} twice: remove the duplicate", path));
@@ -127,7 +127,7 @@ task<Outcome> DirectorySet::open_all() {
   co_return Outcome{};
 }
 
-// Opens it as an entry of log.dirs if it is listed there, and separately otherwise.
+// Opens metadata.log.dir: as an entry of log.dirs if it is listed there, and as a separate directory otherwise.
 task<Outcome> DirectorySet::open_metadata_directory() {
   const std::string path = trimmed(config_.logs.metadata_log_dir);
   const std::vector<std::string>& paths = config_.logs.log_dirs;
@@ -212,7 +212,8 @@ raft::FormatRequest format_request(runtime::Environment& environment, const meta
   return request;
 }
 
-// Before Kafka 3.7, directories had no id. Like later Kafka versions, add one at the next startup (KIP-858).
+// Before Kafka 3.7, log directories had no directory id. As later Kafka versions do, generate the missing ids at
+// startup (KIP-858).
 void add_missing_ids(runtime::Environment& environment, const metadata::NodeConfig& config,
                      const std::vector<raft::DirectoryContents>& found, raft::DirectoriesState& state,
                      std::vector<raft::FileToWrite>& to_write) {

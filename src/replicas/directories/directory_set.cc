@@ -8,7 +8,7 @@ namespace moldau::replicas {
 using runtime::task;
 using storage::PartitionDirectoryKind;
 
-static constexpr size_t max_preferences = 100'000;  // preferred directories of partitions that do not exist yet
+static constexpr size_t max_preferences = 100'000;  // limit on the entries stored by set_preferred_directory()
 
 DirectorySet::~DirectorySet() = default;
 
@@ -112,7 +112,7 @@ task<std::optional<DirectorySet::PendingDeletion>> DirectorySet::rename_for_dele
   co_return is_renamed ? std::optional(std::move(deleted)) : std::nullopt;
 }
 
-// Syncs each log directory once for all its partitions: a topic may have thousands.
+// Syncs each log directory once rather than once per partition, because a topic may have thousands of partitions.
 task<void> DirectorySet::delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs) {
   std::vector<PendingDeletion> all;
   std::map<LogDir*, std::shared_ptr<storage::Log>> changed;
@@ -172,7 +172,7 @@ task<void> DirectorySet::finish_loading() {
       if (directory->found.at(found.name).load() != LogDir::LoadState::unclaimed) continue;
       --directory->partitions;
       co_await rename_to_stray(*directory, found.name, topic, partition);
-      directory->found.at(found.name).store(LogDir::LoadState::opened);  // a recreated topic starts at offset 0
+      directory->found.at(found.name).store(LogDir::LoadState::opened);  // lets its checkpoint entries be dropped
     }
   }
   for (LogDir* directory : online_directories()) {

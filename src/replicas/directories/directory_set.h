@@ -1,10 +1,10 @@
 // DirectorySet: the node's log.dirs, plus metadata.log.dir if it is separate. It manages partition placement, directory
 // locks and checkpoint files.
 //
-// The node opens it before anything else. Methods that take a ReplicaShard run on the partition's shard, the rest on
-// shard 0. A failed directory goes offline (storage::DirectoryHealth) while the others keep serving. See
-// directory_failures.h for failure handling, replica_mover.h for replica moves, and docs/internals/directories.md for
-// the design.
+// The node opens the DirectorySet before any other component. Methods that take a ReplicaShard run on the partition's
+// shard; all others run on shard 0. A failed directory goes offline (storage::DirectoryHealth) while the others keep
+// serving. See directory_failures.h for failure handling, replica_mover.h for replica moves, and
+// docs/internals/directories.md for the design.
 #pragma once
 
 #include <atomic>
@@ -27,16 +27,16 @@ namespace moldau::replicas {
 struct LogDir {
   std::unique_ptr<storage::LogDirectory> files;
   Uuid id;                             // nil if the directory could not be opened
-  std::atomic<int64_t> partitions{0};  // includes future logs; new partitions go to the lowest count
+  std::atomic<int64_t> partitions{0};  // includes future logs; new logs go to the directory with the fewest
   std::atomic<bool> is_cordoned{
       false};  // gets no new partitions if another directory is available (cordoned_directories.h)
-  // The partition directories found at startup, by name: whether a topic in the metadata has claimed each, and whether
-  // its log was opened.
+  // The load state of each partition directory found at startup, keyed by directory name. A directory is claimed once a
+  // partition in the metadata refers to it, and opened once its log has loaded.
   enum class LoadState : uint8_t { unclaimed, claimed, opened };
   std::unordered_map<std::string, std::atomic<LoadState>> found;
   std::unordered_map<std::string, std::string> found_futures;  // partition directory name -> future log's name
 
-  // The current on-disk contents of the checkpoints and the seal.
+  // The current on-disk contents of the checkpoint files and the seal (integrity checkpoint).
   std::vector<storage::PartitionOffset> written_recovery_points;
   std::vector<storage::PartitionOffset> written_log_starts;
   std::vector<storage::PartitionOffset> written_high_watermarks;
@@ -77,8 +77,8 @@ class DirectorySet {
       runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format = {});
   ~DirectorySet();
 
-  // Whether format() will format the metadata directory. If not, it holds existing cluster metadata, which may still
-  // fail startup validation.
+  // Whether format() will format the metadata directory. If false, that directory holds existing cluster metadata,
+  // which may still fail startup validation.
   [[nodiscard]] bool is_metadata_new() const { return is_metadata_new_; }
   // The directories that format() will format; empty afterwards.
   [[nodiscard]] const std::vector<std::string>& new_directories() const { return new_directories_; }
@@ -91,27 +91,29 @@ class DirectorySet {
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   // The previous run's broker epoch if every online directory was shut down cleanly, otherwise -1 (KIP-966).
   [[nodiscard]] int64_t previous_broker_epoch() const;
-  // Whether the previous run, which had this epoch, ended in a process crash without a reboot, so that no directory
-  // lost any writes.
+  // Whether the previous run, which had `broker_epoch`, ended in a process crash without a reboot. In that case the
+  // page cache survived, so no directory lost any writes.
   [[nodiscard]] bool was_process_crash(int64_t broker_epoch) const;
-  // Whether the previous run shut down cleanly and sealed every log end offset. Valid after begin_run().
+  // Whether the previous run shut down cleanly and recorded every log end offset in the seals. Valid after begin_run().
   [[nodiscard]] bool was_sealed() const;
 
   [[nodiscard]] LogDir& metadata_directory() const { return *metadata_directory_; }
   [[nodiscard]] const std::vector<std::unique_ptr<LogDir>>& directories() const { return directories_; }
-  // Both return null if there is no such directory.
+  // Finds a log directory by path or by directory id. Returns null if there is no such directory.
   [[nodiscard]] LogDir* find(const std::string& path) const;
   [[nodiscard]] LogDir* find(const Uuid& id) const;
   [[nodiscard]] bool any_offline() const;
   [[nodiscard]] bool all_offline() const;
-  // Registers a callback for future directory failures. It may run on any shard.
+  // Registers a callback that runs whenever a log directory goes offline after this call. The callback may run on any
+  // shard.
   void on_failure(const std::function<void(LogDir&)>& callback);
 
   // The path of any partition found at startup, or empty if there is none.
   [[nodiscard]] std::string any_partition_found() const;
 
-  // Opens a partition's existing log, or creates one (directory_logs.cc). A future log left by an interrupted move is
-  // added to ReplicaShard::futures.
+  // Opens a partition's existing log, or creates a new log (directory_logs.cc). A future log left by an interrupted
+  // move is added to ReplicaShard::future_logs. Fails with KAFKA_STORAGE_ERROR if the log may be in an offline or
+  // missing directory.
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log(ReplicaShard& shard,
                                                                                            LogSpec spec);
   // Creates an empty future log for the partition in `target`.
@@ -120,30 +122,36 @@ class DirectorySet {
   // Renames the partition directories now, and deletes them after file.delete.delay.ms.
   [[nodiscard]] runtime::task<void> delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs);
   [[nodiscard]] runtime::task<void> delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log);
-  // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). On shard 0.
+  // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). Must be called on shard
+  // 0.
   void set_preferred_directory(const std::string& topic, int32_t partition, const LogDir& directory);
 
-  // Call as soon as startup validation has passed, before any flush (LogDirectory::remove_stale_run_file).
+  // Calls LogDirectory::remove_stale_run_file() for every online directory. Call this as soon as startup validation has
+  // passed, before any flush.
   [[nodiscard]] runtime::task<void> remove_stale_run_files();
-  // Call before any partition is opened. `previous_epoch` is the broker epoch found in the metadata (-1 if none), and
-  // `current_epoch` is this run's. With `trust_manifests`, manifests are valid even if the seal is not (incarnation.h).
+  // Records the start of this broker run in every online directory. Call this before any partition is opened.
+  // `previous_epoch` is the broker epoch found in the metadata (-1 if none), and `current_epoch` is the broker epoch of
+  // this run. With `trust_manifests`, manifests are considered valid even if the seal is not (incarnation.h).
   [[nodiscard]] runtime::task<storage::log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch,
                                                                bool trust_manifests);
 
   // Call once every partition in the metadata has been opened. As in Kafka, unclaimed logs are renamed as strays.
   [[nodiscard]] runtime::task<void> finish_loading();
 
-  // Updates how much clients may still write. Without it they could fill the disk completely.
+  // Refreshes each directory's free space, which limits how much clients may still write. Without that limit, clients
+  // could fill the disk completely.
   [[nodiscard]] runtime::task<void> update_free_space();
   // Hold this lock while collecting offsets for a checkpoint and writing it.
   [[nodiscard]] runtime::task<runtime::Mutex::Guard> lock_checkpoints() { return checkpoint_mutex_.lock(); }
-  // directory_checkpoints.cc
+  // Write the checkpoint files whose contents have changed (directory_checkpoints.cc).
   [[nodiscard]] runtime::task<void> checkpoint_high_watermarks(Replicas& replicas);
   [[nodiscard]] runtime::task<void> checkpoint_recovery_points(Replicas& replicas);
-  // Writes the seals, which the two methods above also do. `is_final` means that the logs will no longer change.
+  // Writes each directory's seal; the two checkpoint methods above also do this. `is_final` means that the logs will no
+  // longer change.
   [[nodiscard]] runtime::task<void> seal(Replicas& replicas, bool is_final = false);
   [[nodiscard]] runtime::task<void> remove_deleted_partitions();
-  // Call after all logs are closed and the final checkpoints are written, so that the next startup can skip recovery.
+  // Writes the clean shutdown markers, so that the next startup can skip log recovery. Call this after all logs are
+  // closed and the final checkpoints are written.
   [[nodiscard]] runtime::task<void> mark_clean_shutdown(int64_t broker_epoch);
   // Restores the clean shutdown markers after a startup that registered the broker but opened no log.
   [[nodiscard]] runtime::task<void> renew_clean_shutdown(int64_t broker_epoch);
@@ -152,7 +160,7 @@ class DirectorySet {
   DirectorySet(runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format)
       : environment_(environment), config_(config), format_(std::move(format)) {}
 
-  // directory_opening.cc
+  // Defined in directory_opening.cc.
   [[nodiscard]] runtime::task<result<void, std::string>> open_all();
   [[nodiscard]] runtime::task<result<void, std::string>> open_metadata_directory();
   [[nodiscard]] runtime::task<result<void, std::string>> preflight_check();
@@ -162,7 +170,7 @@ class DirectorySet {
   [[nodiscard]] runtime::task<result<void, std::string>> identify_directories();
   [[nodiscard]] runtime::task<void> track_created_path(std::string path);
 
-  // directory_logs.cc
+  // Defined in directory_logs.cc.
   [[nodiscard]] runtime::task<std::vector<LogDir*>> directories_containing(const std::string& name);
   [[nodiscard]] storage::LogOptions options_of(ReplicaShard& shard, const LogSpec& spec, LogDir& directory,
                                                const std::string& name) const;
@@ -185,11 +193,11 @@ class DirectorySet {
   [[nodiscard]] runtime::task<void> rename_to_stray(LogDir& directory, std::string name, const std::string& topic,
                                                     int32_t partition);
 
-  // On shard 0. Chooses the directory for a new log, and removes the checkpoint entries of any earlier log with the
-  // same name; otherwise the new log would inherit the old log start offset after a crash. Returns null if every
-  // directory is offline.
+  // Chooses the directory for a new log, and removes the checkpoint entries of any earlier log with the same name;
+  // otherwise the new log would inherit the old log start offset after a crash. Returns null if every directory is
+  // offline. Must be called on shard 0.
   [[nodiscard]] runtime::task<storage::log_result<LogDir*>> place_log(Replicas& replicas, const LogSpec& spec);
-  // Removes the partitions that this node no longer hosts from the checkpoints.
+  // Removes the checkpoint entries of partitions that this node no longer hosts.
   [[nodiscard]] runtime::task<void> prune_checkpoints(Replicas& replicas);
   [[nodiscard]] runtime::task<storage::log_result<>> remove_checkpoint_entries(LogDir& directory, const LogSpec& spec);
   [[nodiscard]] LogDir* choose_directory(const LogSpec& spec);
@@ -214,7 +222,7 @@ class DirectorySet {
   std::vector<raft::FileToWrite> to_write_;  // written by format()
   std::vector<std::string> created_paths_;   // files and directories created by this startup, parents first
   std::atomic<bool> loading_{true};
-  // On shard 0.
+  // The remaining members are accessed only on shard 0.
   std::vector<PendingDeletion> deleted_;
   std::map<std::pair<std::string, int32_t>, const LogDir*> preferred_;
   runtime::Mutex checkpoint_mutex_;

@@ -24,7 +24,7 @@ TEST(LogDirectories, new_partitions_go_to_least_loaded_directory_and_are_assigne
     int in_a = 0;
     for (int32_t i = 0; i < 6; ++i) in_a += directory_of(broker, "t", i) == "/a" ? 1 : 0;
     EXPECT_EQ(in_a, 3);
-    EXPECT_EQ(directory_of(broker, "t", 0), "/b") << "requested before the topic existed";
+    EXPECT_EQ(directory_of(broker, "t", 0), "/b") << "the directory requested before topic creation must be used";
     co_await checks(broker);
   });
   machine.run(checks);
@@ -74,7 +74,7 @@ TEST(LogDirectories, logs_in_missing_directory_are_not_replaced_by_empty_logs) {
     log_dir = directory_of(broker, "t", 1);
   });
   const std::string other = log_dir == "/a" ? "/b" : "/a";
-  // An empty disk has replaced the missing one.
+  // Restart with an empty disk instead of the directory that holds partition 1.
   machine.run(
       [&](TestBroker& broker) -> task<void> {
         EXPECT_EQ(directory_of(broker, "t", 1), "");

@@ -187,11 +187,11 @@ void FollowedPartitions::collect_change(Follower& follower, FetchExchange& excha
   if (!std::exchange(follower.watch->is_armed, true)) follower.partition->add_watch(follower.watch, true);
   const bool is_throttled = shard_.throttled_followers.contains(follower.partition->key()) && !follower.is_caught_up;
   const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
-                         follower.partition->log().corruption().needs_truncation();  // done by the ShardRepairer
+                         follower.partition->log().corruption().needs_truncation();  // ShardRepairer will truncate
   if (must_wait && follower.back_off == runtime::no_timer)
     back_off_until(follower, Shard::current().now_ms() + throttle_backoff_ms);
   if (follower.awaits_metadata || follower.back_off != runtime::no_timer) return leave_session(follower);
-  if (is_throttled) mark_changed(follower);  // check again: other partitions may use up the quota
+  if (is_throttled) mark_changed(follower);  // recheck in the next exchange: the quota may be exceeded by then
   const replication::FetchPosition position = follower.replica.next_fetch(view_of(follower.partition->log()));
   if (follower.session_position == position) return;
   if (!std::exchange(follower.session_position, position)) ++in_session_count_;
@@ -237,9 +237,9 @@ task<void> FollowedPartitions::process_partition_data(PartitionKey key, const Fe
   if (std::holds_alternative<replication::Append>(step)) co_await on_caught_up(key, partition, epoch);
 }
 
-// Any tombstone or transaction marker missing from this log was written after the replica was last caught up, and the
-// leader retains it for delete.retention.ms. After that it may be gone, and this replica would keep a deleted record or
-// an open transaction forever.
+// Whether the leader may have compacted away a tombstone or transaction marker that this replica never received. Such a
+// record was written after this replica was last caught up, and the leader retains it for only delete.retention.ms. A
+// replica that missed it would keep a deleted key or an open transaction forever.
 bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView records) const {
   storage::Log& log = follower.partition->log();
   if (!log.config().is_compacted || MOLDAU_MUTANT("missed-tombstones-ignored")) return false;
@@ -257,7 +257,8 @@ task<void> FollowedPartitions::on_caught_up(PartitionKey key, std::shared_ptr<Pa
   follower->started_empty = false;
   partition->log().mark_caught_up();
   if (!partition->log().corruption().is_incomplete) co_return;
-  // A new leader's high watermark may be stale. Its log contains all committed records, so use its log end offset.
+  // This log lost records, and is complete again once it has every committed record. A new leader's high watermark may
+  // be stale, so use the leader's log end offset as the target.
   if (!follower->complete_at) {
     const std::optional<Offset> end = co_await leader_offset(*partition, storage::latest_timestamp);
     if (follower = find(key, epoch); follower == nullptr) co_return;
@@ -295,8 +296,9 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
-  // The log rejects writes from a stale leader epoch. In that case this Follower has been replaced or removed.
   if (done && std::holds_alternative<replication::Append>(step)) shard_.fetch_stalls.erase(partition->key());
+  // NOT_LEADER_OR_FOLLOWER means that the log rejected a write from a stale leader epoch. This Follower has then been
+  // replaced or removed, so there is nothing to retry.
   if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
   record_stall(shard_, *partition, done.error().message);
   Follower* follower = find(key, epoch);
@@ -331,8 +333,9 @@ task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch 
   co_return log_result<>{};
 }
 
-// Whether the record was committed and no unclean leader election has discarded it since. Without eligible leader
-// replicas (KIP-966) this is unknown, because a broker that has lost records may be elected silently.
+// Whether the record at `offset` is known to be committed, with no unclean leader election having discarded it since.
+// Always false without eligible leader replicas (KIP-966), because the controller may then elect a broker that has lost
+// records without marking the election as unclean.
 bool FollowedPartitions::is_known_committed(const Partition& partition, Offset offset) const {
   const storage::Log& log = *partition.shared_log();
   const metadata::Topic* topic = shard_.image->find_topic(partition.topic_id());

@@ -1,8 +1,8 @@
 // FollowedPartitions: the follower replicas on one shard that have the same leader.
 //
-// A ReplicaFetcher, possibly on another shard, calls exchange() between fetches. This applies the leader's response to
-// the logs and returns the fetch session updates. It visits only partitions that have changed. The logic that
-// interprets a response is in replicas/replication/follower_replica.h.
+// Between two fetches, a ReplicaFetcher (possibly on another shard) calls exchange(). An exchange applies the leader's
+// response to the logs and returns the fetch session updates for the next request. It visits only partitions that have
+// changed. The logic that interprets a response is in replicas/replication/follower_replica.h.
 //
 // Owned by ReplicaFetchers, and used on the partitions' shard.
 #pragma once
@@ -24,7 +24,7 @@ namespace moldau::replicas {
 
 // The data exchanged between a fetcher and one shard's partitions after each fetch.
 struct FetchExchange {
-  // From the fetcher:
+  // Input, set by the fetcher:
   std::vector<std::pair<PartitionKey, const protocol::FetchResponse::PartitionData*>> responses;
   bool is_full = false;  // the next request is a full fetch, which must list every partition
   std::string failure;   // the connection error; empty while connected
@@ -32,19 +32,20 @@ struct FetchExchange {
   // `responses` is non-empty.
   std::function<runtime::task<std::optional<Offset>>(protocol::ListOffsetsRequest)> list_offset;
 
-  // From the partitions. The next request must contain both lists, unless the next exchange is full.
+  // Output, set by FollowedPartitions. The next Fetch request must include `positions` and `forgotten`, unless the next
+  // exchange prepares a full fetch.
   std::vector<std::pair<PartitionKey, replication::FetchPosition>> positions;
   std::vector<PartitionKey> forgotten;
   size_t followed_count = 0;
   size_t in_session_count = 0;
   bool has_removed = false;  // a partition was removed since the last exchange
-  bool has_more = false;     // an exchange must follow the next response, even an empty one
+  bool has_more = false;     // changes are pending, so exchange again even after an empty response
 };
 
 class FollowedPartitions {
  public:
-  // Calls `request_exchange`, at most once between two exchanges, when the fetch session may have to change. With
-  // `is_durable`, an exchange completes only when the records are on stable storage.
+  // Calls `request_exchange` when the fetch session may have to change, at most once between two exchanges. With
+  // `is_durable`, an exchange completes only when the fetched records are on stable storage.
   FollowedPartitions(ReplicaShard& shard, int32_t leader, bool is_durable,
                      std::function<void(FollowedPartitions&)> request_exchange);
 
@@ -55,7 +56,7 @@ class FollowedPartitions {
   [[nodiscard]] runtime::task<void> drain();
   // Removes all partitions, and requests no further exchange.
   void stop();
-  // Calls must not overlap.
+  // Applies the fetch responses to the logs and fills in the output fields of `exchange`. Calls must not overlap.
   [[nodiscard]] runtime::task<void> exchange(FetchExchange& exchange);
 
  private:
@@ -75,10 +76,10 @@ class FollowedPartitions {
     bool is_changed = false;                        // listed in `changed_`
     bool awaits_metadata = false;
     bool is_caught_up = false;          // had reached the leader's high watermark at the last response
-    std::optional<Offset> complete_at;  // the leader's log end offset, which an incomplete log must reach
+    std::optional<Offset> complete_at;  // leader's log end offset, up to which lost records must be refetched
     bool started_empty = false;         // the log was empty, and has not caught up since
     std::string last_error;             // last local log error; logged only once
-    std::optional<replication::FetchPosition> session_position;  // position in the fetch session; null if not in it
+    std::optional<replication::FetchPosition> session_position;  // null if the partition is not in the fetch session
   };
 
   [[nodiscard]] Follower* find(const PartitionKey& key, LeaderEpoch epoch);
@@ -110,12 +111,12 @@ class FollowedPartitions {
   std::function<void(FollowedPartitions&)> request_exchange_;  // null once stopped
   std::unordered_map<PartitionKey, Follower, PartitionKeyHash> followers_;
   std::vector<std::pair<PartitionKey, LeaderEpoch>> added_;  // added but not yet activated
-  std::vector<PartitionKey> changed_;                        // since the last exchange
+  std::vector<PartitionKey> changed_;                        // partitions changed since the last exchange
   std::vector<PartitionKey> forgotten_;                      // removed from the session since the last exchange
   size_t in_session_count_ = 0;
   bool has_removed_ = false;
   bool expects_exchange_ = false;            // an exchange is requested or in progress
-  const FetchExchange* exchange_ = nullptr;  // in progress
+  const FetchExchange* exchange_ = nullptr;  // the exchange in progress, or null
   std::shared_ptr<Counter> bytes_in_;
   runtime::Mutex log_mutex_;  // held while a partition's log is used
 };

@@ -1,8 +1,8 @@
 // LinkMonitor: detects brokers that this broker's replica fetchers cannot reach, and reports them in broker heartbeats.
 // The controller then fences one end of each broken link (controller/isolated_brokers.cc).
 //
-// Owned by the node, on shard 0. It polls the other shards in the background, because a heartbeat must not wait for
-// them.
+// Owned by the node and used on shard 0. Polls the fetchers on all shards in the background, because a heartbeat must
+// not wait for other shards.
 #pragma once
 
 #include <atomic>

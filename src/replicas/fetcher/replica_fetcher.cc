@@ -17,11 +17,12 @@ using runtime::task;
 
 namespace {
 
-// Kept short, because a leader that was down when the attempt started may be back, with producers waiting for its
-// followers.
+// The connect timeout is short because a leader that was down when the connection attempt started may already be back,
+// and its acks=all producers are then waiting for this follower.
 constexpr int64_t leader_connect_timeout_ms = 2000;
 
-// Another shard may start following the leader before this shard has its first metadata image.
+// Returns the leader's broker registration, or null. This shard may have no metadata image yet, because another shard
+// can start following the leader first.
 const metadata::Broker* find_leader(const ReplicaShard& shard, int32_t leader) {
   return shard.image == nullptr ? nullptr : shard.image->find_broker(leader);
 }
@@ -100,7 +101,8 @@ task<void> ReplicaFetcher::exchange() {
   if (exchanges.running() > 0) co_await exchanges.join();
   for (auto& [index, member] : members_) {
     member.exchange.responses.clear();
-    // A removed partition may have a new leader, in which case the errors did not indicate a wrong peer.
+    // A partition may have been removed because its leader changed. That would explain the recent
+    // NOT_LEADER_OR_FOLLOWER errors, so stop counting them as evidence that this connection leads to the wrong broker.
     if (std::exchange(member.exchange.has_removed, false)) wrong_peer_ = {};
   }
   response_.reset();
@@ -128,8 +130,9 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
   distribute(response_->message);
 }
 
-// Without this, producers to a partition that is not yet in the session would wait until the delayed fetch completes.
-// Sending an empty fetch completes it early. An Apache Kafka leader simply responds to both in order.
+// Sends an empty Fetch request, which makes the leader complete the delayed fetch early. Otherwise, producers to a
+// partition that is not yet in the fetch session would wait for up to replica.fetch.wait.max.ms. An Apache Kafka leader
+// simply responds to both requests in order.
 task<void> ReplicaFetcher::interrupt() {
   const auto connection = connection_;
   (void)co_await connection->call<FetchResponse>(empty_request(), shard_.replicas.config.replication.fetch_wait_max_ms);
@@ -168,7 +171,8 @@ int64_t ReplicaFetcher::unresponsive_ms() const {
 
 task<void> ReplicaFetcher::connect() {
   session_epoch_ = 0;  // a new connection may be served by a different fetch session cache
-  // A broker fenced for being unreachable leads no partitions. Keep probing it to find out when it can be unfenced.
+  // A broker that was fenced for being unreachable leads no partitions. Keep trying to connect anyway, so that the
+  // controller learns when that broker is reachable and can be unfenced.
   if (total(&FetchExchange::followed_count) == 0 && (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
     pending_response_.reset();
     co_return co_await wait_for_work(INT32_MAX);
@@ -238,8 +242,8 @@ FetchRequest ReplicaFetcher::next_request() const {
     for (const PartitionKey& key : member.exchange.forgotten)
       entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id).partitions.push_back(key.partition);
   }
-  // Fetch sessions rotate partitions for fairness, but the leader's session cache may be full. Shuffle, so that a
-  // partition with a backlog cannot starve the others.
+  // A fetch session rotates its partitions for fairness, but the leader creates no session if its session cache is
+  // full. Shuffle each full fetch, so that a partition with a backlog cannot starve the others.
   if (session_epoch_ == 0 && !MOLDAU_MUTANT("sessionless-follower-starves")) {
     std::minstd_rand random(static_cast<uint32_t>(shard_.replicas.environment.random()));
     std::ranges::shuffle(request.topics, random);

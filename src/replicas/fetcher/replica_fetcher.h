@@ -22,8 +22,8 @@ class ReplicaFetcher {
  public:
   ReplicaFetcher(ReplicaShard& shard, int32_t leader);
 
-  // Schedules partitions.exchange() on `owner`, and fetches for these partitions from then on. They must outlive
-  // stop().
+  // Schedules partitions.exchange() on `owner`, and fetches for these partitions from then on. `partitions` must stay
+  // alive until stop() has returned.
   void request_exchange(runtime::Shard& owner, FollowedPartitions& partitions);
   [[nodiscard]] runtime::task<void> stop();
   // How long the fetcher has been waiting for a response from the leader's current incarnation, excluding local disk
@@ -60,9 +60,9 @@ class ReplicaFetcher {
 
   ReplicaShard& shard_;
   int32_t leader_;
-  std::map<int, Member> members_;  // by shard
+  std::map<int, Member> members_;  // keyed by shard index
   std::shared_ptr<client::BrokerConnection> connection_;
-  std::optional<client::DecodedResponse<protocol::FetchResponse>> response_;  // kept until all members have applied it
+  std::optional<client::DecodedResponse<protocol::FetchResponse>> response_;  // kept until all shards have applied it
   std::optional<PendingResponse> pending_response_;
   client::WrongPeerDetector wrong_peer_;
   int32_t session_id_ = 0;

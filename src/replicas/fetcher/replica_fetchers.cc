@@ -12,9 +12,9 @@ ReplicaFetchers::ReplicaFetchers(Replicas& replicas)
       shards_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<ShardState>(); }) {}
 ReplicaFetchers::~ReplicaFetchers() = default;
 
-// Shards are divided into groups, each with its own fetchers. A group is small enough that one thread can receive its
-// records and one shard on the leader has enough memory for its fetch session. A group's fetchers are spread over its
-// shards.
+// Returns the shard that runs the fetcher for `owner` and `leader`. Shards are divided into groups, each with its own
+// fetchers, which are spread over the group's shards. Groups are kept small so that one thread can receive all of a
+// group's records, and so that the group's fetch session fits in the memory of one shard on the leader.
 ReplicaShard& ReplicaFetchers::fetching_shard(const runtime::Shard& owner, int32_t leader) const {
   constexpr size_t max_group_size = 8;
   const size_t shards = replicas_.shards.size();

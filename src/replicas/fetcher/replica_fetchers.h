@@ -1,8 +1,8 @@
 // ReplicaFetchers: starts and stops the fetchers for this broker's follower replicas. Kafka: ReplicaFetcherManager.
 //
-// Owned by the node. Several shards share one fetcher per leader, plus a second one for topics with
-// moldau.durable.acks. This way the records of one Produce request are replicated in one response, whichever of these
-// shards own their partitions.
+// Owned by the node. A group of shards shares one fetcher per leader, plus a second fetcher for topics with
+// moldau.durable.acks. As a result, the records of one Produce request are replicated in a single Fetch response, no
+// matter which shards of the group own the partitions.
 #pragma once
 
 #include <map>

@@ -96,9 +96,9 @@ task<bool> Cleaner::clean_dirtiest() {
 }
 
 task<void> Cleaner::write_checkpoints() {
-  // Checkpoint the log start offsets first. Records below the log start offset are not compacted with the rest. If a
-  // crash moved the log start offset back below the cleaner checkpoint, these records would count as clean and outlive
-  // their tombstones.
+  // Checkpoint the log start offsets first. The cleaner ignores records below the log start offset. If a crash rolled
+  // the log start offset back but kept the cleaner checkpoint, those records would become visible again, count as
+  // already compacted, and outlive their tombstones.
   co_await replicas_.directories->checkpoint_recovery_points(replicas_);
   const auto lock = co_await replicas_.directories->lock_checkpoints();
   std::vector<std::vector<ShardCleaner::Checkpoint>> per_shard =

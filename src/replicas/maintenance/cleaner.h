@@ -2,9 +2,9 @@
 // that log on its owning shard, writes the checkpoints, and repeats. If no log needs cleaning, it waits for
 // log.cleaner.backoff.ms.
 //
-// The node creates the cleaner before it loads its logs, starts it once they are open, and stops it before they are
-// closed. Workers run on shard 0 and only coordinate. Cleaning runs on the log's owning shard, which offloads record
-// processing to other threads (storage/compaction/log_cleaning.h). Kafka: LogCleaner.
+// The node creates the cleaner before loading the logs, starts the cleaner once the logs are open, and stops it before
+// they are closed. Workers run on shard 0 and only coordinate. Cleaning runs on the log's owning shard, which offloads
+// record processing to other threads (storage/compaction/log_cleaning.h). Kafka: LogCleaner.
 #pragma once
 
 #include <memory>
@@ -24,7 +24,7 @@ class Cleaner final : public Subscriber {
   explicit Cleaner(Replicas& replicas);
   ~Cleaner() override;
 
-  // On shard 0.
+  // start() and stop() must be called on shard 0.
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override { return of(shard).release(key); }
@@ -32,7 +32,7 @@ class Cleaner final : public Subscriber {
   [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
 
   [[nodiscard]] ShardCleaner& of(const ReplicaShard& shard) { return per_shard_.of(shard.shard); }
-  // On shard 0.
+  // Writes the cleaner offset checkpoint of every log directory. Must be called on shard 0.
   [[nodiscard]] runtime::task<void> write_checkpoints();
 
  private:

@@ -1,4 +1,5 @@
-// The checkpoints that compaction depends on stay consistent, whichever of them a power loss rolls back.
+// The log start offset checkpoint and the cleaner checkpoint stay consistent with each other, no matter when a power
+// loss occurs.
 #include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::replicas {
@@ -23,9 +24,9 @@ task<void> clean_twice(TestBroker& broker) {
   }
 }
 
-// Writes a record at offset 0 and its tombstone at 1, advances the log start offset past both, and compacts. The second
-// round removes the tombstone. The record may stay in the file, because the cleaner ignores keys below the log start
-// offset. If that offset then moved backward, the record would reappear permanently.
+// Writes a record at offset 0 and its tombstone at offset 1, advances the log start offset past both, and compacts
+// twice. The second round removes the tombstone. The record may stay in the file, because the cleaner ignores keys
+// below the log start offset. If the log start offset then moved backward, the record would reappear permanently.
 task<void> clean_above_log_start(TestBroker& broker, bool& has_started) {
   co_await create(broker, "t", 1,
                   {{"cleanup.policy", "compact,delete"},

@@ -14,7 +14,7 @@ struct CleanerSettings {
   double io_max_bytes_per_second = 0;         // log.cleaner.io.max.bytes.per.second
   int64_t backoff_ms = 15'000;                // log.cleaner.backoff.ms
 
-  // One worker's share.
+  // The offset map size and the I/O block size for one worker. The configured buffers are divided among all workers.
   [[nodiscard]] storage::OffsetMapLimits map_limits() const;
   [[nodiscard]] uint32_t block_bytes() const;
   // Bytes that a worker reads between two checks of the I/O throttle.

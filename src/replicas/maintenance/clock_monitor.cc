@@ -16,8 +16,8 @@ namespace {
 
 constexpr std::string_view clock_file = ".moldau_clock";
 constexpr int64_t write_interval_ms = 3'600'000;
-constexpr int max_checks_behind = 24;                    // one check per hour
-constexpr int64_t max_trusted_downtime_ms = 86'400'000;  // after a reboot
+constexpr int max_checks_behind = 24;  // a clock that was set back is accepted after this many hourly checks
+constexpr int64_t max_trusted_downtime_ms = 86'400'000;  // longest downtime accepted across a reboot
 
 std::string_view value_of(std::string_view text, std::string_view key) {
   const size_t at = text.find(key);
@@ -92,7 +92,8 @@ task<void> ClockMonitor::check() {
   const bool accepted = accept_if_synchronized();
   log_state_change();
   if (!accepted && was_ahead == is_ahead_ && environment_.uptime_ms() - written_at_ms_ < write_interval_ms) co_return;
-  // A clock that was set back may jump forward again, e.g. on a machine that syncs with NTP only some time after boot.
+  // Wait before accepting a clock that was set back, because it may jump forward again, e.g. on a machine that syncs
+  // with NTP only some time after boot.
   const bool is_behind = clock_.steady_ms() - environment_.wall_clock_ms() > std::max<int64_t>(clock_.bound_ms(), 0);
   checks_behind_ = is_behind ? checks_behind_ + 1 : 0;
   if (!is_behind || checks_behind_ >= max_checks_behind) clock_.resync();

@@ -1,9 +1,9 @@
 // ClockMonitor: persists Replicas::clock, the clock used for retention and expiration, across restarts. It accepts a
 // wall clock jump once the system reports the clock as synchronized, and logs a warning about an unconfirmed jump.
 //
-// Owned by the node, on shard 0. It writes the wall clock and uptime to `.moldau_clock` in the metadata directory
-// periodically and at shutdown. Within one boot, this distinguishes a clock jump from elapsed time; after a reboot, up
-// to a day of downtime is accepted. See docs/internals/clocks.md.
+// Owned by the node and used only on shard 0. It writes the wall clock time and the uptime to `.moldau_clock` in the
+// metadata directory periodically and at shutdown. Within one boot, comparing the two values distinguishes a clock jump
+// from elapsed time; after a reboot, up to a day of downtime is accepted. See docs/internals/clocks.md.
 #pragma once
 
 #include <string>
@@ -17,9 +17,9 @@ class ClockMonitor {
  public:
   ClockMonitor(runtime::Environment& environment, runtime::TrustedClock& clock, std::string directory);
 
-  // Call before any log is opened.
+  // Restores the clock from `.moldau_clock`. Call this before any log is opened.
   [[nodiscard]] runtime::task<void> start();
-  // Call every few seconds.
+  // Checks for a clock jump, and persists the clock hourly or when its state changes. Call this every few seconds.
   [[nodiscard]] runtime::task<void> check();
   [[nodiscard]] runtime::task<void> write();
 
@@ -34,7 +34,7 @@ class ClockMonitor {
   std::string path_;
   bool is_ahead_ = false;
   int checks_behind_ = 0;
-  int64_t written_at_ms_ = 0;  // uptime
+  int64_t written_at_ms_ = 0;  // uptime when the file was last written
 };
 
 }  // namespace moldau::replicas

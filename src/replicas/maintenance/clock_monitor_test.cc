@@ -22,7 +22,8 @@ struct ClockedMachine {
   World world{1};
   Node& node = world.add_node("node");
 
-  // Starts, checks the clock (which persists it), and exits. Returns the detected forward jump in ms.
+  // Runs a process that starts a ClockMonitor, performs one check (which persists the clock), and exits. Returns the
+  // detected forward jump in milliseconds.
   int64_t run() {
     int64_t ahead_ms = -1;
     world.boot(node, [&ahead_ms](Environment& environment) -> task<void> {

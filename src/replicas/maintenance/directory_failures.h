@@ -1,11 +1,11 @@
 // DirectoryFailures: handles log directory failures at runtime. It fails the requests waiting on the directory's
-// partitions, aborts replica moves from and to it, and reports it to the controller, which elects new leaders
-// (KIP-858).
+// partitions, aborts the replica moves that involve the directory, and reports the failure to the controller, which
+// elects new leaders (KIP-858).
 //
 // As in Kafka, the node shuts down if the failed directory holds the metadata log or was the last one online, or if the
 // report does not reach the controller within log.dir.failure.timeout.ms.
 //
-// Owned by the node, on shard 0.
+// Owned by the node and used only on shard 0.
 #pragma once
 
 #include <functional>

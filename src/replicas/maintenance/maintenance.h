@@ -1,7 +1,8 @@
 // Maintenance: periodic work on this node's partitions and directories: retention, removal of deleted files, producer
 // id expiration, flushes, checkpoints, and free space and clock checks.
 //
-// Owned by the node. Every shard runs jobs for its partitions; shard 0 also runs those for the directories.
+// Owned by the node. Every shard runs the jobs for its own partitions; shard 0 also runs the jobs for the log
+// directories.
 #pragma once
 
 #include "replicas/maintenance/clock_monitor.h"
@@ -15,7 +16,7 @@ class Maintenance {
  public:
   Maintenance(Replicas& replicas, ClockMonitor& clock);
 
-  // On shard 0, once the partitions are open.
+  // Starts the periodic jobs. Call this on shard 0 once the partitions are open.
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
 

@@ -1,4 +1,4 @@
-// Periodic work covers the logs that need it, and spends no event loop turns on the others.
+// Periodic maintenance visits the logs that need it, and spends no event loop iterations on idle logs.
 #include "replicas/directories/log_directories_for_test.h"
 
 namespace moldau::replicas {
@@ -59,7 +59,7 @@ uint64_t events_of_idle_node(int32_t partitions) {
   return events;
 }
 
-TEST(Maintenance, spends_no_turns_on_idle_partitions) {
+TEST(Maintenance, idle_partitions_cost_no_event_loop_iterations) {
   EXPECT_LT(events_of_idle_node(300), events_of_idle_node(1) + 300);
 }
 

@@ -1,8 +1,8 @@
 // Repairer: restores corrupt records from other replicas. It picks up corruption found by the scrubber or a reader,
 // fetches the records from the leader or a follower, and splices them in with storage/log/log_repair.h.
 //
-// The node creates it before it loads its logs, starts it once they are open, and stops it before the cleaner. Each
-// shard has a ShardRepairer for its logs. See docs/internals/scrubbing.md.
+// The node creates the Repairer before loading the logs, starts it once the logs are open, and stops it before stopping
+// the cleaner. Each shard has a ShardRepairer for its logs. See docs/internals/scrubbing.md.
 #pragma once
 
 #include "replicas/maintenance/shard_repairer.h"
@@ -14,7 +14,7 @@ class Repairer {
  public:
   Repairer(Replicas& replicas, Cleaner& cleaner);
 
-  // On shard 0.
+  // start() and stop() must be called on shard 0.
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
 

@@ -1,8 +1,8 @@
 // ReplicaMover: moves partitions between log directories (AlterReplicaLogDirs, KIP-113). Each shard has a ShardMover
 // for its partitions; all of them share replica.alter.log.dirs.io.max.bytes.per.second.
 //
-// The node creates it before it loads its logs, starts it once they are open, and stops it before they are closed.
-// Kafka: ReplicaAlterLogDirsManager.
+// The node creates the ReplicaMover before loading the logs, starts it once the logs are open, and stops it before they
+// are closed. Kafka: ReplicaAlterLogDirsManager.
 #pragma once
 
 #include <memory>
@@ -21,7 +21,7 @@ class ReplicaMover final : public Subscriber {
   ReplicaMover(Replicas& replicas, MoveDependencies dependencies);
   ~ReplicaMover() override;
 
-  // On shard 0.
+  // start() and stop() must be called on shard 0.
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
   runtime::task<void> opened(ReplicaShard& shard, Partition& partition, const metadata::Partition&) override {

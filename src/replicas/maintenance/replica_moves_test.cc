@@ -16,7 +16,7 @@ TEST(ReplicaMoves, a_move_keeps_every_record_while_producers_append) {
       target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
       for (int i = 0; i < 20; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'x')), ErrorCode::none);
       EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
-      EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none) << "a repeated request";
+      EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none) << "repeating the request must succeed";
       for (int i = 0; i < 30; ++i)
         EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'y')), ErrorCode::none) << "seed " << seed;
       co_await wait_for_moves(broker);
@@ -84,7 +84,8 @@ TEST(ReplicaMoves, move_is_visible_can_be_canceled_and_resumes_after_restart) {
           EXPECT_GT(partition.partition_size, 0);
         }
     EXPECT_EQ(futures, 1);
-    EXPECT_EQ(co_await move(broker, "t", 0, from), ErrorCode::none) << "back to its current directory";
+    EXPECT_EQ(co_await move(broker, "t", 0, from), ErrorCode::none)
+        << "requesting the current directory cancels the move";
     co_await wait_for_moves(broker);
     EXPECT_EQ(directory_of(broker, "t", 0), from);
     EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
@@ -185,7 +186,8 @@ TEST(ReplicaMoves, power_loss_during_move_loses_no_records) {
   }
 }
 
-// A power loss may drop the tail of one future log segment but keep the next segment. Resuming would leave a gap.
+// A power loss may drop the tail of one future log segment but keep the next segment. Resuming the move from the end of
+// that future log would leave an offset gap.
 TEST(ReplicaMoves, future_log_is_rebuilt_after_power_loss) {
   constexpr int32_t records = 30;
   Machine machine;

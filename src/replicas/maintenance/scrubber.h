@@ -1,8 +1,9 @@
 // Scrubber: verifies old data in the background, so that corruption is found before a client reads it. It scans the
 // segments of all logs (storage/segment/segment_verification.h) at moldau.scrub.bytes.per.second.
 //
-// The node creates it before it loads its logs, starts it once they are open, and stops it before they are closed. Each
-// shard has a ShardScrubber for its logs; all of them share the rate. See docs/internals/scrubbing.md.
+// The node creates the Scrubber before loading the logs, starts it once the logs are open, and stops it before they are
+// closed. Each shard has a ShardScrubber for its logs; all shards share one rate limit. See
+// docs/internals/scrubbing.md.
 #pragma once
 
 #include <memory>
@@ -21,7 +22,7 @@ class Scrubber final : public Subscriber {
   explicit Scrubber(Replicas& replicas);
   ~Scrubber() override;
 
-  // On shard 0.
+  // start() and stop() must be called on shard 0.
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override;

@@ -1,8 +1,8 @@
 // ShardCleaner: the per-shard part of the log cleaner. It keeps the cleaner checkpoints, finds the dirtiest log, and
-// compacts a log when the Cleaner (replicas/maintenance/cleaner.h) requests a round.
+// runs a compaction round (one pass over one log) when the Cleaner (replicas/maintenance/cleaner.h) requests it.
 //
-// Owned by the Cleaner, used on its shard. An uncleanable log is skipped until the node restarts. Kafka:
-// LogCleanerManager.
+// Owned by the Cleaner and used only on the shard that it serves. An uncleanable log is skipped until the node
+// restarts. Kafka: LogCleanerManager.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,8 @@ class ShardCleaner {
   // Cancels throttle delays imposed by the previous rate.
   void throttle_changed() { changed_.notify_all(); }
 
-  // Loads the checkpoints of the partitions that are open now. Partitions that open later start without one.
+  // Loads the cleaner checkpoints of the partitions that are open now. Partitions that open later start without a
+  // checkpoint.
   void load_checkpoints();
   struct Checkpoint {
     std::string log_dir;
@@ -43,28 +44,29 @@ class ShardCleaner {
     double max_dirty_ratio = 0;         // across all logs
     int64_t max_delay_ms = 0;           // largest delay beyond max.compaction.lag.ms
   };
-  // Measures every compacted log except those that are being cleaned, paused or uncleanable.
+  // Computes the dirty ratio of every compacted log, except logs that are being cleaned, paused or uncleanable.
   runtime::task<ScanResult> scan(int64_t now_ms);
 
-  // Reserves the log for a round; clean() or end_repair() must follow. Returns false if it is already reserved, paused,
-  // or deleted.
+  // Reserves the log for a compaction round or a repair; clean() or end_repair() must follow. Returns false if the log
+  // is already reserved, paused, or deleted.
   [[nodiscard]] bool reserve(PartitionKey key);
-  // Releases a log that was reserved for repair. If it is intact now, it is no longer marked uncleanable.
+  // Releases a log that was reserved for repair. If `is_intact`, the log is no longer marked uncleanable.
   void end_repair(PartitionKey key, bool is_intact);
   // Whether the task that reserved the log must abort.
   [[nodiscard]] bool must_stop(PartitionKey key) const;
   // Marks the entire log as dirty again.
   void reset_checkpoint(PartitionKey key) { states_[key].checkpoint.reset(); }
-  // Runs the reserved round. Returns false on failure.
+  // Compacts a log that was reserved with reserve(), and releases the reservation. Returns false on failure.
   runtime::task<bool> clean(Candidate candidate, storage::CleaningOptions options);
-  // Aborts a running round and prevents new ones until resume(). Used during a move to another directory: a future log
-  // copied partly before and partly after a round could resurrect a deleted record.
+  // Aborts the log's running compaction round and prevents new rounds until resume(). Used during a move to another
+  // directory: a future log copied partly before and partly after compaction could keep a record but miss its
+  // tombstone.
   runtime::task<void> pause(PartitionKey key);
   void resume(PartitionKey key);
-  // Aborts a running round and drops the state of a partition whose log is about to be closed. Remove the partition
-  // from the shard first.
+  // Aborts any running compaction round and drops the state of a partition whose log is about to be closed. The caller
+  // must first remove the partition from the shard.
   runtime::task<void> release(PartitionKey key);
-  // Aborts all rounds and prevents new ones.
+  // Aborts all running compaction rounds and prevents new ones.
   runtime::task<void> stop();
 
   // Results of the last scan, for metrics.

@@ -56,7 +56,8 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
     dependencies_.cleaner.of(shard_).resume(key);
   }
   if (partition->log().log_dir() == target.path()) co_return ErrorCode::none;
-  // As in Kafka: an offline directory may already contain a future log for this partition.
+  // As in Kafka, reject the move while any directory is offline: that directory may already contain a future log for
+  // this partition.
   if (directories.any_offline()) co_return ErrorCode::kafka_storage_error;
   auto future = co_await directories.create_future_log(shard_, partition->log(), target);
   if (!future) {
@@ -72,15 +73,15 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
   co_return ErrorCode::none;
 }
 
-// The move of a compacted log restarts from scratch, because the log may have been compacted since it was copied.
-// Otherwise the future log could keep a deleted record whose tombstone is already gone.
+// The move of a compacted log restarts from scratch, because the current log may have been compacted since the future
+// log was written. Resuming could leave a record in the future log whose tombstone is already gone.
 task<void> ShardMover::resume(Partition& partition) {
   const PartitionKey key{partition.topic_id(), partition.index()};
   const auto found = shard_.futures.find(key);
   if (found == shard_.futures.end()) co_return;
   const std::shared_ptr<Log> future = found->second;
   co_await dependencies_.cleaner.of(shard_).pause(key);
-  // A power loss may have dropped the tail of one future log segment but kept the next segment, leaving a gap.
+  // A power loss may have dropped the tail of one future log segment but kept the next segment, leaving an offset gap.
   const std::string_view stop = shard_.replicas.directories->find(future->log_dir())->files->last_shutdown();
   const bool may_have_holes = stop != "clean" && stop != "killed";
   log_info("resuming the move of {}-{} from {} to {} at offset {}", partition.topic(), partition.index(),
@@ -166,7 +167,7 @@ task<void> ShardMover::run() {
     else if (!move.has_failed)
       queue_.push_back(key);
     else
-      dependencies_.cleaner.of(shard_).resume(key);  // a failed move is not resumed
+      dependencies_.cleaner.of(shard_).resume(key);  // a failed move is not retried, so compaction may continue
     changed_.notify_all();
     co_await runtime::yield();
   }
@@ -202,8 +203,8 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
     counters_.copied_bytes->add(*copied);
     co_await wait_for_throttle(move, *copied);
     if (stopping_ || move.cancel_requested) co_return;
-    // Under constant load the future log never fully catches up. Promote it once it has every record that existed when
-    // this step began, and copy the rest while appends are blocked.
+    // Under constant load the future log never fully catches up. Promote it once it has every record that existed
+    // before this chunk was copied, and copy the remaining records while appends are blocked.
     if (future->log_end_offset() >= end_offset) co_return co_await promote(partition, future, move);
   }
 }

@@ -2,10 +2,10 @@
 // copies a log to a future log (storage/directory/future_log.h), and promotes the future log once it has caught up.
 //
 // A move ends when its future log is promoted, another directory is requested, or the partition is deleted. A failed
-// move stays in the list, so that its lag remains visible, until it is requested again or the node restarts. Future
-// logs stay on disk at shutdown, and the moves resume at the next startup.
+// move is still tracked, so that its lag remains visible, until the move is requested again or the node restarts.
+// Future logs stay on disk at shutdown, and the moves resume at the next startup.
 //
-// Owned by the ReplicaMover, used on its shard. See docs/internals/directories.md.
+// Owned by the ReplicaMover and used only on the shard that it serves. See docs/internals/directories.md.
 #pragma once
 
 #include <deque>
@@ -39,7 +39,8 @@ class ShardMover {
   ~ShardMover();
 
   // Starts moving the partition to `target`, and cancels a move to any other directory. If the partition is already in
-  // `target`, no new move is started.
+  // `target`, no new move is started. Returns REPLICA_NOT_AVAILABLE if the partition was removed or the node is
+  // stopping, and KAFKA_STORAGE_ERROR if a log directory is offline or the future log cannot be created.
   runtime::task<protocol::ErrorCode> move(std::shared_ptr<Partition> partition, LogDir& target);
   // Resumes the partition's move if a future log was found at startup.
   runtime::task<void> resume(Partition& partition);
@@ -52,23 +53,23 @@ class ShardMover {
   // Cancels a throttle delay imposed by the previous rate.
   void throttle_changed() { changed_.notify_all(); }
 
-  // Starts the loop. Moves may be requested before this call.
+  // Starts the background task that copies the logs. Moves may be requested before this call.
   void start();
-  // Returns when the loop has exited. The future logs stay open in ReplicaShard::futures.
+  // Returns when the background task has exited. The future logs stay open in ReplicaShard::future_logs.
   runtime::task<void> stop();
 
   struct MoveStatus {
     PartitionKey key;
     std::shared_ptr<storage::Log> future;
-    int64_t lag = 0;  // records
+    int64_t lag = 0;  // offsets by which the future log lags the current log
   };
   [[nodiscard]] std::vector<MoveStatus> moves() const;
 
  private:
-  // The state of a move. Its future log is in ReplicaShard::futures.
+  // The state of a move. Its future log is in ReplicaShard::future_logs.
   struct Move {
     bool needs_reset = false;            // discard the future log's contents
-    std::optional<uint64_t> aligned_at;  // Partition::truncations() when the future log was last aligned
+    std::optional<uint64_t> aligned_at;  // Partition::truncation_count() that the future log reflects
     bool is_busy = false;                // step() is running
     bool cancel_requested = false;
     bool has_failed = false;
@@ -80,7 +81,7 @@ class ShardMover {
   runtime::task<void> promote(std::shared_ptr<Partition> partition, std::shared_ptr<storage::Log> future, Move& move);
   runtime::task<void> finish(PartitionKey key, std::shared_ptr<storage::Log> replaced,
                              std::shared_ptr<storage::Log> promoted);
-  runtime::task<void> report_move(PartitionKey key, Uuid directory);  // on shard 0
+  runtime::task<void> report_move(PartitionKey key, Uuid directory);  // runs on shard 0
   runtime::task<void> wait_for_throttle(const Move& move, uint64_t bytes);
   runtime::task<std::shared_ptr<storage::Log>> cancel(PartitionKey key);
   void failed(Move& move, const storage::Log& future, const storage::Error& error);

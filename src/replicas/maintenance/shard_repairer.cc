@@ -39,7 +39,8 @@ task<void> ShardRepairer::stop() {
 
 task<void> ShardRepairer::run() {
   while (!stopping_) {
-    // Poll while attempts are tracked: they must be cleared when the corruption is gone, and nothing signals that.
+    // Poll while any partition has retry state. That state must be cleared once the corruption is gone, and there is no
+    // signal for that event.
     (void)co_await shard_.corruption_found.wait_until(
         attempts_.empty() ? INT64_MAX : shard_.shard.now_us() + repair_check_interval_us);
     std::vector<PartitionKey> corrupt;
@@ -61,14 +62,15 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   const bool should_truncate = log->corruption().needs_truncation() && may_truncate(key);
   ShardCleaner& cleaner = cleaner_.of(shard_);
-  // A partition that is being moved or compacted is retried later. One without other replicas cannot be repaired.
+  // A partition that is being moved or compacted is retried later. A partition without other replicas cannot be
+  // repaired.
   const bool is_possible =
       should_truncate || (log->has_corruption() && !log->corruption().needs_truncation() && !sources(key).empty());
   if (!is_possible || !cleaner.reserve(key)) co_return;
   std::string problem;
   if (!log->is_offline()) {
-    // The other replica's records may be less compacted than ours, so reset the cleaner checkpoint. The seal keeps a
-    // record of the corruption.
+    // The other replica's records may be less compacted than the local ones, so reset the cleaner checkpoint. Writing
+    // the checkpoints also persists the corruption state in the seal, before the log is modified.
     cleaner.reset_checkpoint(key);
     if (log->config().is_compacted || should_truncate)
       co_await runtime::call_on(shard_.replicas.first_shard().shard, [this] { return cleaner_.write_checkpoints(); });
@@ -90,7 +92,8 @@ const metadata::Partition* ShardRepairer::registration(PartitionKey key) const {
   return topic == nullptr ? nullptr : topic->find(key.partition);
 }
 
-// The leader comes first. Any replica is a safe source, because it returns only committed records.
+// The active brokers that host another replica, leader first. Any replica is a safe source, because it returns only
+// committed records.
 std::vector<int32_t> ShardRepairer::sources(PartitionKey key) const {
   const metadata::Partition* state = registration(key);
   if (state == nullptr) return {};
@@ -132,7 +135,8 @@ task<log_result<>> ShardRepairer::verify_source(PartitionKey key, PeerReplica so
   co_return log_result<>{};
 }
 
-// Truncation removes intact records along with the corrupt ones, so first verify that the leader can serve them.
+// Truncation removes intact records along with the corrupt ones, so first verify that the leader can serve the whole
+// range.
 task<std::string> ShardRepairer::truncate_corruption(PartitionKey key, std::shared_ptr<Partition> partition) {
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   const LeaderEpoch epoch(partition->leader_epoch());
@@ -159,7 +163,7 @@ task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_p
   std::string problems;
   bool is_leader_corrupt = false;
   std::optional<Offset>
-      unrepairable_offset;  // where the leader's records cannot be spliced in, or belong to an open transaction
+      unrepairable_offset;  // set if the leader's records cannot be spliced in, or belong to an open transaction
   for (const int32_t broker : sources(key)) {
     std::string problem;
     runtime::Scope scope;

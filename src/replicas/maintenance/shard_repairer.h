@@ -1,13 +1,14 @@
 // ShardRepairer: repairs one shard's corrupt logs, one at a time, using records from other replicas.
 //
 // Records are read with an ordinary consumer Fetch, which both leaders and followers serve up to the last stable offset
-// (KIP-392). Therefore only committed records are copied, and a leader can repair itself. During a repair, the log is
-// reserved in the same way as for a compaction round.
+// (KIP-392). Therefore only committed records are copied, and a leader can be repaired from a follower. During a
+// repair, the log is reserved with ShardCleaner::reserve(), so that compaction cannot run concurrently.
 //
-// Corruption that cannot be repaired in place is truncated away, once the replica is withdrawn (withdrawals.h) and its
-// leader responds. The fetcher then replicates the rest.
+// If corruption cannot be repaired in place, the log is truncated, but only after the replica has been withdrawn (taken
+// offline; see withdrawals.h) and the leader has shown that it can serve the records. The replica fetcher then
+// replicates the truncated records again.
 //
-// Owned by the Repairer, used on its shard.
+// Owned by the Repairer and used only on the shard that it serves.
 #pragma once
 
 #include <string>
@@ -37,7 +38,8 @@ class ShardRepairer {
 
   runtime::task<void> run();
   runtime::task<void> repair(PartitionKey key);
-  // Both return an error message, or an empty string on success. The first tries each other replica in turn.
+  // These two methods return an error message, or an empty string on success. repair_from_any_replica() tries each
+  // other replica in turn.
   runtime::task<std::string> repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition);
   runtime::task<std::string> truncate_corruption(PartitionKey key, std::shared_ptr<Partition> partition);
   runtime::task<storage::log_result<>> verify_source(PartitionKey key, PeerReplica source, const storage::Log& log);
@@ -49,7 +51,7 @@ class ShardRepairer {
 
   ReplicaShard& shard_;
   Cleaner& cleaner_;
-  std::unordered_map<PartitionKey, Attempt, PartitionKeyHash> attempts_;  // failed attempts
+  std::unordered_map<PartitionKey, Attempt, PartitionKeyHash> attempts_;  // partitions with an unfinished repair
   bool stopping_ = false;
   runtime::Scope work_;
   struct Counters {

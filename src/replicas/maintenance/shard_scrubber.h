@@ -1,7 +1,8 @@
-// ShardScrubber: the per-shard part of the scrubber. A pass verifies one segment of each log round-robin until all are
-// done. It starts with a different log each time, so that frequent restarts do not always verify the same logs.
+// ShardScrubber: the per-shard part of the scrubber. A pass visits the logs round-robin, one segment at a time, until
+// every segment is verified. Each pass starts with a pseudorandom log, so that a node that restarts often does not
+// always verify the same logs.
 //
-// Owned by the Scrubber, used on its shard.
+// Owned by the Scrubber and used only on the shard that it serves.
 #pragma once
 
 #include <optional>
@@ -29,7 +30,8 @@ class ShardScrubber {
   // Stops verifying a log that is about to be closed. First remove its partition from the shard, or replace the
   // partition's log.
   runtime::task<void> release(PartitionKey key);
-  // When the last pass finished, or when this scrubber was created if none has.
+  // The wall clock time at which the last pass finished. Before the first pass finishes, the time at which this
+  // scrubber was created.
   [[nodiscard]] int64_t last_pass_ms() const { return last_pass_ms_; }
   [[nodiscard]] const auto& partitions() const { return shard_.partitions; }
 
@@ -48,7 +50,7 @@ class ShardScrubber {
   int64_t last_pass_ms_;
   bool stopping_ = false;
   std::optional<PartitionKey> current_;  // the partition whose segment is being verified
-  bool release_requested_ = false;       // release() waits for `current_`
+  bool release_requested_ = false;       // release() is waiting for the current segment
   runtime::Signal changed_;
   runtime::Scope work_;
   Counter* bytes_;

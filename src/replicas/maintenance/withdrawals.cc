@@ -18,9 +18,11 @@ using runtime::task;
 bool must_withdraw(const metadata::Partition& partition, int32_t broker, ReplicaCondition condition) {
   if (partition.replicas.size() == 1 || MOLDAU_MUTANT("damaged-replica-stays-eligible")) return false;
   const bool is_eligible_or_withdrawn = partition.is_eligible(broker) || partition.is_lost(broker);
-  // Only an unclean election may accept the loss of committed records.
+  // A replica that has lost committed records must not lead, even if no other replica can. Only an unclean leader
+  // election may accept that loss.
   if (condition.is_incomplete && is_eligible_or_withdrawn) return true;
-  // Otherwise a corrupt leader is better than no leader.
+  // For other kinds of corruption, withdraw only if another replica can take over: a corrupt leader is better than no
+  // leader.
   const bool has_successor = std::ranges::any_of(
       partition.leader == broker ? partition.isr : partition.replicas,
       [&](int32_t other) { return other != broker && partition.is_eligible(other) && !partition.is_lost(other); });
@@ -66,7 +68,7 @@ class HealthCheck {
   std::vector<std::string> corrupt;
   std::vector<std::string> stalled;
   bool has_corruption = false;
-  bool has_reinstated = false;  // some assignment reinstates a withdrawn replica
+  bool has_reinstated = false;  // `assignments` brings a withdrawn replica back online
 
  private:
   [[nodiscard]] const metadata::Partition* find(PartitionKey key) const {
@@ -86,7 +88,7 @@ class HealthCheck {
     if ((partition.has_directory() && !is_corrupt) || log.is_offline()) return;
     const metadata::Partition* registration = find(key);
     if (registration == nullptr || registration->leader_epoch != partition.leader_epoch())
-      return;  // update in progress
+      return;  // a metadata update is still being applied
     if (registration->replicas.size() == 1) log.accept_data_loss();
     if (log.corruption().is_corrupt() || log.has_corruption())
       corrupt.push_back(describe_corruption(partition, log, *registration));
@@ -108,7 +110,8 @@ class HealthCheck {
     corrupt.push_back(
         fmt::format("replica {}-{} is offline, because its log cannot be opened: see the server log for how to fix it",
                     shard_.image->find_topic(key.topic_id)->name, key.partition));
-    // Keep an assignment to an offline directory: it already prevents election, and it records where the log is.
+    // If the replica is assigned to an offline directory, keep that assignment: it already prevents election, and it
+    // records where the log is stored.
     const Uuid assigned = registration->directory_of(self_);
     const LogDir* directory = shard_.replicas.directories->find(assigned);
     const bool is_online = directory != nullptr ? !directory->is_offline() : assigned.is_reserved_directory();
@@ -178,8 +181,8 @@ task<void> Withdrawals::check_replicas(ShardState& state) {
   state.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
   if (found.assignments.empty()) co_return;
-  // Write the seal first. A reinstated replica may become the last eligible one, and after a crash a stale seal would
-  // keep it from becoming leader.
+  // Write the seal before reinstating a replica. The replica may then become the last eligible replica, and after a
+  // crash a stale seal that still marks it as corrupt would keep it from becoming leader.
   if (found.has_reinstated && !MOLDAU_MUTANT("replica-returns-before-its-seal"))
     co_await runtime::call_on(replicas_.first_shard().shard, [this] { return replicas_.directories->seal(replicas_); });
   co_await runtime::call_on(replicas_.first_shard().shard, [this, &found] {

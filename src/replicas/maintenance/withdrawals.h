@@ -1,9 +1,10 @@
-// Withdrawals: keeps a corrupt replica out of the ISR and out of leader elections until it is repaired.
+// Withdrawals: withdraws a corrupt replica (takes it offline), which keeps it out of the ISR and out of leader
+// elections until it is repaired.
 //
 // The broker assigns the replica to the LOST directory (KIP-858). The controller, Moldau's or Apache Kafka's, then
-// removes it from the ISR and does not elect it. The assignment is stored in the metadata, so it survives broker
-// restarts. Once the replica is intact again, its real directory is reassigned. The ShardRepairer and the
-// ReplicaFetcher do the repair.
+// removes the replica from the ISR and does not elect it. The assignment is stored in the metadata, so it survives
+// broker restarts. Once the replica is intact again, the broker assigns it back to its actual directory. The
+// ShardRepairer and the ReplicaFetcher do the repair.
 //
 // Owned by the node. Each shard checks its own replicas once a second. See docs/internals/corruption.md.
 #pragma once
@@ -22,7 +23,7 @@
 namespace moldau::replicas {
 
 struct ReplicaCondition {
-  bool is_incomplete = false;     // committed records are missing from the tail, or the whole log is
+  bool is_incomplete = false;     // the log is missing, or has lost committed records from its tail
   bool needs_truncation = false;  // must be truncated and replicated again
   bool has_quarantine = false;    // has quarantined records that another replica may supply
 };
@@ -36,7 +37,7 @@ class Withdrawals {
   ~Withdrawals();
 
   // Reports all known corruption to the controller. Await this before the broker is unfenced. Returns false if the
-  // controller was unreachable. On shard 0, like start() and stop().
+  // controller was unreachable. Must be called on shard 0, like start() and stop().
   [[nodiscard]] runtime::task<bool> report();
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();

@@ -17,7 +17,7 @@ struct Metadata {
   int32_t partition_epoch = 0;
   std::vector<int32_t> isr;
   std::vector<int32_t> elr;                 // eligible leader replicas
-  std::vector<BrokerRegistration> brokers;  // by id
+  std::vector<BrokerRegistration> brokers;  // indexed by broker id
 };
 
 class ControllerForTest {
@@ -34,7 +34,7 @@ class ControllerForTest {
   void unfence(int32_t broker);
   // Elects the broker if it is in the ISR and unfenced. Reelecting the current leader bumps the leader epoch.
   void elect(int32_t broker);
-  // Whether committed records survive if this broker loses some.
+  // Whether this broker can lose records without losing committed data, i.e. another broker is in the ISR or ELR.
   [[nodiscard]] bool may_lose_records(int32_t broker) const;
   // Reports that the broker has lost records and is no longer in sync.
   void lost_records(int32_t broker);

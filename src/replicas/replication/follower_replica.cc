@@ -13,8 +13,9 @@ FetchPosition FollowerReplica::next_fetch(const LogView& log) const {
   return {leader_epoch_, log.end, last ? last->epoch : no_leader_epoch, log.start};
 }
 
-// Logs with the same epoch at an offset are identical up to that offset. A response is therefore still valid if the log
-// end offset and last epoch are unchanged since the request.
+// Two logs whose records at some offset have the same leader epoch are identical up to that offset (Log Matching, Raft
+// paper, section 5.3). A response is therefore still valid if the log end offset and last epoch are unchanged since the
+// request.
 static bool is_same_position(const FetchPosition& a, const FetchPosition& b) {
   return a.leader_epoch == b.leader_epoch && a.offset == b.offset && a.last_fetched_epoch == b.last_fetched_epoch;
 }
@@ -63,8 +64,9 @@ BackOff FollowerReplica::back_off(ErrorCode reason, int64_t now_ms) {
 Offset truncation_offset(const EpochEnd& diverging, const LogView& log) {
   Offset to = std::min(diverging.end_offset, log.end);
   if (const auto local = log.epochs.end_offset_for(diverging.epoch, log.end)) {
-    // Only an epoch present in both logs ends on a batch boundary in both. If this log lacks the epoch, truncate to the
-    // end of the preceding one; the next response shows how much of that matches (KIP-279).
+    // The leader's epoch end offset is guaranteed to be a batch boundary in this log only if this log has that epoch
+    // too. Otherwise, truncate to the end of the preceding local epoch; the next fetch response shows how much of that
+    // epoch matches the leader's log (KIP-279).
     to = local->epoch == diverging.epoch ? std::min(to, local->end_offset) : local->end_offset;
   }
   return MOLDAU_MUTANT("follower-truncates-to-high-watermark") ? std::min(to, log.high_watermark) : to;

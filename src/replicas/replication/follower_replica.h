@@ -1,10 +1,11 @@
 // FollowerReplica: decides what a follower fetches next and how it handles the leader's response (KIP-101, KIP-320,
 // KIP-595). Single-threaded; performs no I/O.
 //
-// An instance serves one leader epoch; on an epoch bump, create a new one and drop responses for the old one. The
-// caller owns the log, passes a view of it to each call, and performs the returned step before the next fetch. Keep
-// only one fetch in flight: its offset acknowledges all records below it. Times are monotonic milliseconds. Corresponds
-// to Kafka's AbstractFetcherThread. See docs/internals/replication.md for the rules and their rationale.
+// An instance serves one leader epoch; on an epoch bump, create a new instance and drop the responses from the old
+// epoch. The caller owns the log, passes a LogView to each call, and performs the returned Step before the next fetch.
+// Keep only one fetch in flight, because a fetch offset acknowledges all earlier records. Times are monotonic
+// milliseconds. Corresponds to Kafka's AbstractFetcherThread. See docs/internals/replication.md for the rules and their
+// rationale.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +19,7 @@
 
 namespace moldau::replication {
 
-// The follower's log.
+// A read-only view of the follower's log offsets and leader epoch cache.
 struct LogView {
   Offset start;
   Offset end;
@@ -28,8 +29,8 @@ struct LogView {
 
 // A partition in a Fetch request.
 struct FetchPosition {
-  LeaderEpoch leader_epoch;        // CurrentLeaderEpoch
-  Offset offset;                   // the log end offset
+  LeaderEpoch leader_epoch;        // the request's CurrentLeaderEpoch field
+  Offset offset;                   // the fetch offset: the follower's log end offset
   LeaderEpoch last_fetched_epoch;  // no_leader_epoch if the log is empty
   Offset log_start;
   friend bool operator==(const FetchPosition&, const FetchPosition&) = default;
@@ -45,7 +46,8 @@ struct FetchResult {
   std::optional<Offset> first_batch;        // base offset of the first batch; null if there are no records
 };
 
-// The steps that a follower can take. It fetches again after each step, unless noted otherwise.
+// The steps that a follower can take in response to a fetch. The follower fetches again after each step, unless noted
+// otherwise.
 
 // Do nothing: the response is for a stale fetch position.
 struct Ignore {};
@@ -56,7 +58,8 @@ struct Append {
   std::optional<Offset> truncate_fully_at;
   Offset leader_high_watermark;
   Offset leader_log_start;
-  // The follower's high watermark after the append. It never decreases, although a new leader's may be lower.
+  // The follower's high watermark after the append. It never decreases, even if a new leader reports a lower high
+  // watermark.
   [[nodiscard]] Offset high_watermark(const LogView& log) const {
     return std::max(log.high_watermark, std::min(leader_high_watermark, log.end));
   }
@@ -67,7 +70,8 @@ struct Truncate {
   Offset to;
   int64_t committed_lost = 0;  // records removed below the high watermark; nonzero only after an unclean election
 };
-// Truncate fully and restart at `start_offset`: the leader has already deleted the next records.
+// Truncate fully and restart at `start_offset`: the leader has already deleted the records that this follower needs
+// next.
 struct TruncateFully {
   Offset start_offset;
 };
@@ -86,7 +90,7 @@ struct AwaitMetadata {};
 using Step = std::variant<Ignore, Append, Truncate, TruncateFully, ListLeaderOffsets, BackOff, AwaitMetadata>;
 
 struct FollowerOptions {
-  int64_t max_backoff_ms = 1000;  // replica.fetch.backoff.ms; the first retries are sooner
+  int64_t max_backoff_ms = 1000;  // replica.fetch.backoff.ms; caps the exponential backoff
 };
 
 class FollowerReplica {
@@ -106,7 +110,7 @@ class FollowerReplica {
  private:
   FollowerOptions options_;
   LeaderEpoch leader_epoch_;
-  int32_t failures_ = 0;  // since the last success
+  int32_t failures_ = 0;  // consecutive failures since the last successful fetch
 };
 
 // The offset to which a diverged log must be truncated. `diverging` is the leader's largest epoch that is not above the

@@ -36,7 +36,8 @@ LeaderReplica::LeaderReplica(LeaderOptions options, const PartitionState& state,
 void LeaderReplica::update(const PartitionState& state, int64_t now_ms) {
   if (state.partition_epoch < partition_epoch_ && !MOLDAU_MUTANT("older-partition-state-taken")) return;
   MOLDAU_ASSERT_MSG(state.leader_epoch == leader_epoch_, "a new leader epoch needs a new LeaderReplica");
-  // Any change that the controller made after the proposal was sent either is that proposal or invalidates it.
+  // A higher partition epoch resolves the pending proposal: either the controller applied the proposal, or it made
+  // another change and will reject the proposal as stale.
   const bool is_resolved = state.partition_epoch > partition_epoch_;
   if (is_resolved || MOLDAU_MUTANT("known-partition-epoch-ends-proposal")) end_proposal();
   apply_state(state, now_ms);
@@ -93,15 +94,16 @@ ErrorCode LeaderReplica::on_fetch(const FollowerFetch& fetch, int64_t now_ms, co
     const int64_t known_epoch = std::max(follower->broker_epoch, registration ? registration->epoch : -1);
     if (fetch.broker_epoch < known_epoch) return ErrorCode::not_leader_or_follower;
   }
-  // A restarted broker may be far behind. The high watermark must not wait for it just because its previous incarnation
-  // was caught up.
+  // A restarted broker may be far behind. Reset its catch-up time, so that the high watermark does not wait for the
+  // broker just because its previous incarnation was caught up.
   if (fetch.broker_epoch != follower->broker_epoch && !follower->is_in_isr)
     follower->caught_up_time_ms = follower->fetch_time_ms = Follower::never;
 
   if (fetch.offset >= log_end_) {
     follower->caught_up_time_ms = now_ms;
   } else if (fetch.offset >= follower->leader_end) {
-    // It has reached the log end offset as of its previous fetch, which is the best possible under continuous writes.
+    // The follower has reached what was the leader's log end offset at its previous fetch, so it counts as caught up as
+    // of that fetch. Otherwise, under continuous writes, a healthy follower would never count as caught up.
     follower->caught_up_time_ms = std::max(follower->caught_up_time_ms, follower->fetch_time_ms);
   }
   follower->broker_epoch = MOLDAU_MUTANT("stale-follower-joins-isr") ? -1 : fetch.broker_epoch;
@@ -132,13 +134,13 @@ bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const
 // --- high watermark ---
 
 bool LeaderReplica::is_under_min_isr(int32_t min_insync_replicas) const {
-  // The controller also counts all replicas when it maintains the ELR.
+  // Cap min.insync.replicas at the number of assigned replicas, as the controller does when it maintains the ELR.
   return isr_size_ < std::min(min_insync_replicas, static_cast<int32_t>(followers_.size()) + 1);
 }
 
-// The controller may or may not have accepted the in-flight proposal, so committed records must be on the union of both
-// ISRs (the maximal ISR, KIP-497). Followers that are about to join also count; otherwise they might never catch up
-// with the high watermark.
+// The controller may or may not have accepted the in-flight proposal, so committed records must be on every member of
+// both the committed ISR and the proposed ISR (the maximal ISR, KIP-497). Followers that are about to join also count;
+// otherwise they might never catch up with the high watermark.
 bool LeaderReplica::counts_for_high_watermark(const Follower& follower, int64_t now_ms, const Brokers& brokers) const {
   if (follower.is_in_isr) {
     const bool is_leaving = in_flight_ != InFlight::none && !follower.is_proposed;
@@ -180,8 +182,8 @@ std::vector<int32_t> LeaderReplica::isr() const {
   return members;
 }
 
-// A new leader's high watermark may be stale, so a follower must also reach the leader epoch start offset. Otherwise it
-// could join the ISR, and later be elected, without records that the previous leader committed.
+// A new leader's high watermark may be stale, so a follower must also reach the leader epoch start offset. Otherwise
+// the follower could join the ISR, and later be elected, without records that the previous leader committed.
 bool LeaderReplica::may_join(const Follower& follower, Offset high_watermark, int64_t now_ms,
                              const Brokers& brokers) const {
   const Offset needed =

@@ -1,10 +1,10 @@
 // LeaderReplica: a partition leader's view of its followers. Decides how far the high watermark may advance and which
 // ISR changes to propose to the controller (KIP-497, KIP-966). Single-threaded; performs no I/O.
 //
-// An instance serves one leader epoch; create a new one on an epoch bump. Report every event, then call
-// high_watermark() and propose(). Both also depend on time and broker state, so call them again when a broker is
-// unfenced, and every max_lag_ms / 2. Times are monotonic milliseconds. Corresponds to Kafka's Partition and Replica.
-// See docs/internals/replication.md for the rules and their rationale.
+// An instance serves one leader epoch; create a new instance on an epoch bump. Report every event, then call
+// high_watermark() and propose(). Their results also depend on time and broker state, so call both again when a broker
+// is unfenced, and every max_lag_ms / 2. Times are monotonic milliseconds. Corresponds to Kafka's Partition and
+// Replica. See docs/internals/replication.md for the rules and their rationale.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ struct PartitionState {
   std::span<const int32_t> adding_replicas;  // the subset of `replicas` being added by a reassignment
   std::span<const int32_t> isr;              // includes the leader
   bool is_recovering = false;                // LeaderRecoveryState 1: this leader was elected uncleanly
-  std::span<const int32_t> lost_replicas;    // replicas withdrawn by their brokers as corrupt
+  std::span<const int32_t> lost_replicas;    // replicas withdrawn (taken offline) because of corruption
 };
 
 // A broker's registration in the latest metadata.
@@ -45,7 +45,7 @@ class Brokers {
 struct FollowerFetch {
   int32_t broker = -1;
   int64_t broker_epoch = -1;  // -1 if the request version lacks the field
-  Offset offset;              // the follower has all records below this
+  Offset offset;              // the follower has all records below this offset
   Offset log_start;           // the follower's log start offset
 };
 
@@ -55,33 +55,34 @@ struct Follower {
   int32_t broker = -1;
   bool is_in_isr = false;    // as committed by the controller
   bool is_proposed = false;  // in the pending ISR proposal
-  bool is_lost = false;      // withdrawn by its broker as corrupt
+  bool is_lost = false;      // withdrawn (taken offline) because of corruption
 
   // From the follower's last fetch in this leader epoch; the offsets are no_offset before the first fetch.
   int64_t broker_epoch = -1;
   Offset log_end = no_offset;
   Offset log_start = no_offset;
-  Offset leader_end = no_offset;  // the leader's log end offset at that time
+  Offset leader_end = no_offset;  // the leader's log end offset at the time of that fetch
   int64_t fetch_time_ms = never;
-  // The last time the follower is known to have recognized this leader: a fetch proves that it received the previous
-  // response. The fetch's own arrival time proves nothing, since it may have been queued while this process was paused.
+  // The last time at which the follower is known to have recognized this leader. This is the time of its second-to-last
+  // fetch, because each fetch proves that the follower received the previous response. The arrival time of the last
+  // fetch proves nothing, since that request may have been queued while this process was paused.
   int64_t confirmed_time_ms = never;
-  int64_t caught_up_time_ms = never;  // when it was last caught up to the leader's log end offset
+  int64_t caught_up_time_ms = never;  // when the follower was last caught up to the leader's log end offset
 };
 
 // An ISR to request from the controller, using AlterPartition with leaderRecoveryState 0.
 struct IsrProposal {
   struct Member {
     int32_t broker = -1;
-    // From the fetch that showed it to be caught up; -1 for the leader, or if it has not fetched yet.
+    // The broker epoch from the member's last fetch (KIP-903); -1 for the leader, or if the member has not fetched yet.
     int64_t broker_epoch = -1;
     friend bool operator==(const Member&, const Member&) = default;
   };
   LeaderEpoch leader_epoch;
   int32_t partition_epoch = 0;
   std::vector<Member> isr;
-  int32_t joining = 0;  // number of members added to and removed from the committed ISR
-  int32_t leaving = 0;
+  int32_t joining = 0;  // members added to the committed ISR
+  int32_t leaving = 0;  // members removed from the committed ISR
   friend bool operator==(const IsrProposal&, const IsrProposal&) = default;
 };
 
@@ -99,7 +100,7 @@ enum class ProposalOutcome : uint8_t {
   accepted,         // the ISR changed
   rejected,         // the ISR is unchanged
   awaits_metadata,  // the partition changed concurrently; wait for update()
-  needs_retry,      // the outcome is unknown; propose() returns it again
+  needs_retry,      // the outcome is unknown; propose() returns the same proposal again
   outdated,         // newer metadata has already resolved this proposal
 };
 
@@ -115,8 +116,9 @@ class LeaderReplica {
 
   // --- events ---
   //
-  // Applies newer metadata for the same leader epoch. Ignores a lower partition epoch. An equal one does not resolve a
-  // pending proposal: it is the record of a change already reported through on_proposal_result().
+  // Applies newer metadata for the same leader epoch. Ignores a state with a lower partition epoch. A state with the
+  // current partition epoch does not resolve a pending proposal, because it only describes an earlier change that
+  // on_proposal_result() has already applied.
   void update(const PartitionState& state, int64_t now_ms);
   // Records the new log end offset after an append.
   void on_append(Offset log_end, int64_t now_ms);
@@ -137,15 +139,16 @@ class LeaderReplica {
   // controller in order. After an error, the same proposal may be returned again immediately, so rate-limit the
   // requests.
   [[nodiscard]] std::optional<IsrProposal> propose(Offset high_watermark, int64_t now_ms, const Brokers& brokers);
-  // The minimum log start offset of all live replicas, which DeleteRecords waits for (KIP-107). Returns no_offset if
-  // one of them has not fetched yet.
+  // The minimum log start offset of all live replicas, which DeleteRecords waits for (KIP-107). Returns no_offset if a
+  // live follower has not fetched yet.
   [[nodiscard]] Offset low_watermark(Offset leader_log_start, const Brokers& brokers) const;
 
   // --- state ---
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] int32_t partition_epoch() const { return partition_epoch_; }
-  // The leader epoch start offset. Until the high watermark reaches it, the previous leader's may have been higher, so
-  // client ListOffsets requests for the latest offset fail with OFFSET_NOT_AVAILABLE (KIP-207).
+  // The leader epoch start offset. Until the high watermark reaches this offset, it may be lower than the previous
+  // leader's high watermark, so client ListOffsets requests for the latest offset fail with OFFSET_NOT_AVAILABLE
+  // (KIP-207).
   [[nodiscard]] Offset epoch_start() const { return epoch_start_; }
   [[nodiscard]] std::span<const Follower> followers() const { return followers_; }
   // The committed ISR; this broker comes first.
@@ -154,12 +157,13 @@ class LeaderReplica {
   // Whether the ISR is smaller than min.insync.replicas, capped at the replica count. If so, acks=all writes fail with
   // NOT_ENOUGH_REPLICAS.
   [[nodiscard]] bool is_under_min_isr(int32_t min_insync_replicas) const;
-  // Whether every ISR member is at the log end offset. If not, the ISR may shrink on a timeout alone.
+  // Whether every ISR member is at the log end offset. If not, the ISR may have to shrink merely because time passes.
   [[nodiscard]] bool is_isr_at_log_end() const;
   // Whether this fetch would move the follower's recorded state backward. The follower may have truncated, or the fetch
   // may be a stale request from an abandoned connection.
   [[nodiscard]] bool is_regression(const FollowerFetch& fetch) const;
-  // Replicas that are still being added do not count as missing.
+  // Whether the ISR is smaller than the replication factor, which excludes replicas that a reassignment is still
+  // adding.
   [[nodiscard]] bool is_under_replicated() const { return isr_size_ < replication_factor_; }
 
  private:

@@ -72,7 +72,7 @@ TEST_F(LeaderReplicaTest, high_watermark_is_minimum_isr_log_end_offset) {
   auto leader = make_leader({1, 2, 3}, {1, 2, 3});
   leader.on_append(Offset(20), now_ms_);
   fetch(leader, 2, 18);
-  EXPECT_EQ(high_watermark(leader, 20), -1) << "3 has not fetched in this epoch";
+  EXPECT_EQ(high_watermark(leader, 20), -1) << "broker 3 has not fetched in this epoch";
   fetch(leader, 3, 15);
   EXPECT_EQ(high_watermark(leader, 20), 15);
   EXPECT_EQ(high_watermark(leader, 14), 14);
@@ -106,7 +106,8 @@ TEST_F(LeaderReplicaTest, shrinks_isr_after_max_lag) {
   EXPECT_EQ(proposal->leaving, 1);
   EXPECT_EQ(proposal->partition_epoch, 20);
 
-  EXPECT_EQ(high_watermark(leader, 12), 10) << "3 counts until the controller has removed it";
+  EXPECT_EQ(high_watermark(leader, 12), 10)
+      << "broker 3 holds back the high watermark until the controller has removed it";
   EXPECT_EQ(leader.on_proposal_result(*proposal, accepted({1, 2}, 21)), ProposalOutcome::accepted);
   EXPECT_EQ(high_watermark(leader, 12), 12);
   EXPECT_THAT(leader.isr(), ElementsAre(1, 2));
@@ -126,10 +127,10 @@ TEST_F(LeaderReplicaTest, shrinks_isr_early_if_lagging_follower_stops_fetching) 
   ++now_ms_;
   const auto proposal = propose(leader, 10);
   ASSERT_TRUE(proposal);
-  EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}, Member{2, 70})) << "2 also lags, but is still fetching";
+  EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}, Member{2, 70})) << "broker 2 also lags, but is still fetching";
 }
 
-TEST_F(LeaderReplicaTest, keeps_a_member_that_is_always_one_fetch_behind) {
+TEST_F(LeaderReplicaTest, follower_that_is_always_one_fetch_behind_stays_in_isr) {
   auto leader = make_leader({1, 2}, {1, 2});
   for (int64_t end = 11; end < 30; ++end) {
     leader.on_append(Offset(end), now_ms_);
@@ -152,7 +153,7 @@ TEST_F(LeaderReplicaTest, expands_isr_once_follower_reaches_high_watermark_and_e
   ASSERT_TRUE(proposal);
   EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}, Member{2, 70}));
   EXPECT_EQ(proposal->joining, 1);
-  EXPECT_EQ(propose(leader, 11), std::nullopt) << "one at a time";
+  EXPECT_EQ(propose(leader, 11), std::nullopt) << "only one proposal may be in flight";
 }
 
 TEST_F(LeaderReplicaTest, expands_isr_only_with_eligible_brokers) {
@@ -179,7 +180,7 @@ TEST_F(LeaderReplicaTest, restarted_follower_does_not_inherit_previous_progress)
   leader.on_append(Offset(12), now_ms_);
   fetch(leader, 3, 12);
   fetch(leader, 2, 4, 80);
-  EXPECT_EQ(high_watermark(leader, 12), 12) << "the high watermark does not wait for it to catch up again";
+  EXPECT_EQ(high_watermark(leader, 12), 12) << "the high watermark does not wait for the restarted broker";
   fetch(leader, 2, 12, 80);
   EXPECT_THAT(propose(leader, 12)->isr, ElementsAre(Member{1, -1}, Member{2, 80}, Member{3, 70}));
 }
@@ -195,7 +196,7 @@ TEST_F(LeaderReplicaTest, omits_broker_epoch_for_members_that_have_not_fetched) 
   EXPECT_THAT(propose(leader, 10)->isr, ElementsAre(Member{1, -1}, Member{2, -1}, Member{3, 70}));
 }
 
-TEST_F(LeaderReplicaTest, waits_for_followers_that_are_about_to_join) {
+TEST_F(LeaderReplicaTest, high_watermark_waits_for_followers_about_to_join_isr) {
   auto leader = make_leader({1, 2}, {1});
   fetch(leader, 2, 10);
   leader.on_append(Offset(12), now_ms_);
@@ -226,7 +227,7 @@ class ProposalTest : public LeaderReplicaTest {
   IsrProposal proposal_;
 };
 
-TEST_F(ProposalTest, proposed_members_count_until_rejection) {
+TEST_F(ProposalTest, proposed_members_hold_back_high_watermark_until_rejection) {
   EXPECT_TRUE(waits_for_broker_2());
   EXPECT_EQ(respond(ErrorCode::ineligible_replica), ProposalOutcome::rejected);
   EXPECT_FALSE(waits_for_broker_2());
@@ -257,7 +258,7 @@ TEST_F(ProposalTest, waits_for_metadata_if_the_partition_has_changed) {
 TEST_F(ProposalTest, is_resolved_by_next_partition_epoch) {
   leader_.update(state({1, 2}, {1}, 19), now_ms_);
   leader_.update(state({1, 2}, {1}, 20), now_ms_);
-  EXPECT_TRUE(waits_for_broker_2()) << "the record of an earlier change does not resolve it";
+  EXPECT_TRUE(waits_for_broker_2()) << "metadata for an earlier change must not resolve the proposal";
   leader_.update(state({1, 2}, {1}, 21), now_ms_);
   EXPECT_FALSE(waits_for_broker_2());
   EXPECT_EQ(leader_.on_proposal_result(proposal_, accepted({1, 2}, 21)), ProposalOutcome::outdated);
@@ -280,7 +281,7 @@ TEST_F(LeaderReplicaTest, keeps_follower_state_across_reassignment) {
   const Ids isr{1, 2};
   leader.update({LeaderEpoch(5), 21, replicas, adding, isr, false}, now_ms_);
   EXPECT_EQ(high_watermark(leader, 10), 10);
-  EXPECT_FALSE(leader.is_under_replicated()) << "3 is still being added";
+  EXPECT_FALSE(leader.is_under_replicated()) << "broker 3 is still being added";
   EXPECT_EQ(leader.followers().size(), 2U);
 }
 

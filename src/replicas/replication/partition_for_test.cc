@@ -62,7 +62,7 @@ void PartitionForTest::start(Broker& broker) {
   broker.epoch = controller_.register_broker(broker.id);
   broker.registered_at = controller_.version();
   broker.applied_version = broker.registered_at - 1;
-  log_event("{} starts with epoch {} and log end {}", broker.id, broker.epoch, broker.log.end());
+  log_event("broker {} starts with broker epoch {} and log end offset {}", broker.id, broker.epoch, broker.log.end());
 }
 
 void PartitionForTest::stop(Broker& broker, bool is_crash) {
@@ -73,15 +73,15 @@ void PartitionForTest::stop(Broker& broker, bool is_crash) {
     log.truncate(log.next_batch(durable_end + pick(static_cast<int>(log.end() - durable_end) + 1)));
     if (!is_durable_) controller_.lost_records(broker.id);
   }
-  log.truncate(log.end());  // an epoch without records was never written
+  log.truncate(log.end());  // drops a trailing empty epoch, which exists only in memory
   log.set_high_watermark(log.next_batch(log.start() + pick(static_cast<int>(log.high_watermark() - log.start()) + 1)));
   broker.is_running = false;
   broker.leader_state.reset();
   broker.follower_state.reset();
   broker.leader_epoch = no_leader_epoch;
   broker.fetch = broker.proposal = 0;
-  log_event("{} {} at log end {}, high watermark {}", broker.id, is_crash ? "crashes" : "stops", log.end(),
-            log.high_watermark());
+  log_event("broker {} {} at log end offset {}, high watermark {}", broker.id, is_crash ? "crashes" : "stops",
+            log.end(), log.high_watermark());
 }
 
 void PartitionForTest::heartbeat(Broker& broker) {
@@ -91,7 +91,7 @@ void PartitionForTest::heartbeat(Broker& broker) {
     controller_.unfence(broker.id);
   } else if (!is_fenced && !is_reachable && pick(3) == 0) {
     controller_.fence(broker.id);
-    log_event("{} is fenced", broker.id);
+    log_event("broker {} is fenced", broker.id);
   }
 }
 
@@ -133,8 +133,8 @@ void PartitionForTest::handle_proposal() {
   ErrorCode error = ErrorCode::not_controller;
   if (pick(8) != 0) error = controller_.alter_isr(request.from, request.broker_epoch, request.proposal);
   if (error == ErrorCode::none) ++coverage_.isr_changes;
-  log_event("{} proposes {} members in partition epoch {}: {}", request.from, request.proposal.isr.size(),
-            request.proposal.partition_epoch, error_name(error));
+  log_event("broker {} proposes an ISR of {} members in partition epoch {}: {}", request.from,
+            request.proposal.isr.size(), request.proposal.partition_epoch, error_name(error));
   isr_responses_.push_back({request.id, request.from, error, controller_.version()});
   check_candidates(Offset(0));
 }

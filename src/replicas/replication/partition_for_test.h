@@ -28,7 +28,7 @@ struct Broker : Brokers {
   bool is_isolated = false;
   bool is_running = false;
   int64_t epoch = -1;
-  size_t registered_at = 0;  // this and the next field are metadata versions
+  size_t registered_at = 0;  // the metadata version that contains this broker's registration
   size_t applied_version = 0;
   Metadata metadata;
   LeaderEpoch leader_epoch = no_leader_epoch;
@@ -64,7 +64,7 @@ struct IsrResponse {
   uint64_t id = 0;
   int32_t to = 0;
   protocol::ErrorCode error = protocol::ErrorCode::none;
-  size_t version = 0;  // the state that the response describes
+  size_t version = 0;  // the metadata version that the response describes
 };
 
 // Event counts across all seeds.
@@ -113,8 +113,9 @@ class PartitionForTest {
 
   // --- broker lifecycle ---
   void start(Broker& broker);
-  // A crash also loses unflushed records. If replicas do not flush, this is allowed only while another replica has the
-  // committed records, since nothing else protects them.
+  // Stops the broker. A crash also loses unflushed records. If replicas do not flush before acknowledging, the model
+  // drops records only while another replica is electable, because replication is then the only protection for
+  // committed records.
   void stop(Broker& broker, bool is_crash);
   void heartbeat(Broker& broker);
   void apply_metadata(Broker& broker, bool catch_up);

@@ -7,7 +7,7 @@ using protocol::ErrorCode;
 
 void PartitionForTest::become_leader(Broker& broker) {
   ++coverage_.leaders;
-  log_event("{} becomes leader in epoch {} at offset {}, high watermark {}", broker.id, broker.leader_epoch,
+  log_event("broker {} becomes leader in epoch {} at offset {}, high watermark {}", broker.id, broker.leader_epoch,
             broker.log.end(), broker.log.high_watermark());
   broker.log.begin_epoch(broker.leader_epoch);
   broker.leader_state.emplace(LeaderOptions{.broker = broker.id, .max_lag_ms = max_lag_ms_},
@@ -49,7 +49,7 @@ void PartitionForTest::advance(Broker& broker) {
 }
 
 void PartitionForTest::commit(Broker& broker, Offset to) {
-  log_event("{} commits up to {}", broker.id, to);
+  log_event("broker {} advances the high watermark to {}", broker.id, to);
   const Offset from = broker.log.high_watermark();
   for (Offset offset = from; offset < to; ++offset) {
     if (offset == committed_end()) committed_.push_back(broker.log.at(offset));
@@ -133,7 +133,7 @@ void PartitionForTest::apply_step(Broker& broker, const Step& step, const std::v
   if (const auto* append = std::get_if<Append>(&step)) {
     apply_step(broker, *append, records);
   } else if (const auto* truncate = std::get_if<Truncate>(&step)) {
-    log_event("{} truncates from {} to {}", broker.id, broker.log.end(), truncate->to);
+    log_event("broker {} truncates from offset {} to {}", broker.id, broker.log.end(), truncate->to);
     check(truncate->committed_lost == 0, "truncation removed committed records", broker, truncate->to);
     check(truncate->to <= deleted_ || broker.log.next_batch(truncate->to) == truncate->to, "truncation split a batch",
           broker, truncate->to);
@@ -141,7 +141,7 @@ void PartitionForTest::apply_step(Broker& broker, const Step& step, const std::v
     broker.log.truncate(truncate->to);
     check_candidates(truncate->to);
   } else if (const auto* start = std::get_if<TruncateFully>(&step)) {
-    log_event("{} truncates fully and starts at {}", broker.id, start->start_offset);
+    log_event("broker {} truncates fully and starts at offset {}", broker.id, start->start_offset);
     ++coverage_.full_truncations;
     broker.log.truncate_fully(start->start_offset);
     check_candidates(start->start_offset);

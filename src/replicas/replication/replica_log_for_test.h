@@ -68,11 +68,11 @@ class ReplicaLog {
   }
 
  private:
-  Offset first_{0};  // offset of the first record; the log start offset may be inside its batch
+  Offset first_{0};  // offset of the first stored record; may be below the log start offset
   std::vector<Record> records_;
   LeaderEpochs epochs_;
   Offset start_{0};
-  Offset flushed_{0};  // everything below survives a crash
+  Offset flushed_{0};  // records below this offset survive a crash
   Offset high_watermark_{0};
 };
 
