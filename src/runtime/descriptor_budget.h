@@ -1,9 +1,10 @@
 // DescriptorBudget: how the process's file descriptor limit (RLIMIT_NOFILE) is divided.
 //
-// If log files or connections could use up all descriptors, the node would become unreachable or unable to write its
-// logs. So each gets a share, and some descriptors are reserved for other uses: directory syncs, checkpoints, snapshots
-// and event loops. Connections get the larger share, because a log can reopen its files on demand, whereas a client
-// over the limit has to wait. This is only the arithmetic; Environment::descriptor_limit() supplies the limit.
+// If log files could use up all descriptors, the node would become unreachable; if connections could, it would be
+// unable to write its logs. So each gets a share, and some descriptors are reserved for other uses: directory syncs,
+// checkpoints, snapshots and event loops. Connections get the larger share, because a log can reopen its files on
+// demand, whereas a client over the limit has to wait. This struct only computes the shares;
+// Environment::descriptor_limit() supplies the limit.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// Environment: the interface to the outside world. A node reaches time, randomness, files, sockets and threads only
-// through it. There are two implementations: runtime/real, and runtime/simulated for tests.
+// Environment: the node's only interface to the operating system, covering time, randomness, files, sockets and
+// threads. There are two implementations: runtime/real, and runtime/simulated for tests.
 #pragma once
 
 #include <cstdint>
@@ -37,8 +37,8 @@ class Environment {
   [[nodiscard]] virtual bool is_clock_synchronized() const { return false; }
   // Milliseconds since boot, including time suspended; never jumps. Callable on any shard.
   [[nodiscard]] virtual int64_t uptime_ms() const = 0;
-  // Identifies the current boot of the machine. If it has not changed since a write, the page cache still holds that
-  // write. Empty if unknown.
+  // Identifies the current boot of the machine; empty if unknown. If the boot id has not changed since a write, the
+  // write cannot have been lost from the page cache, even if it was never synced.
   [[nodiscard]] virtual std::string boot_id() const = 0;
 
   // 64 uniformly distributed bits; not cryptographically secure. Callable on any shard.
@@ -47,14 +47,14 @@ class Environment {
   // The maximum number of open files and connections; see descriptor_budget.h.
   [[nodiscard]] virtual size_t descriptor_limit() const { return 16'384; }
 
-  // How much memory the process may use; constant.
+  // The memory that the process may use. Constant for the environment's lifetime.
   [[nodiscard]] virtual size_t memory_limit_bytes() const { return size_t{16} << 30; }
   [[nodiscard]] MemoryPlan memory_plan() const { return MemoryPlan::of(memory_limit_bytes(), shards().size()); }
   // The alarm level: how many of the MemoryPlan::alarm_bytes thresholds the heap exceeds. Cheap and thread-safe.
   [[nodiscard]] virtual AlarmLevel memory_alarm() { return AlarmLevel::none; }
 
-  // Runs CPU-heavy work (compression, decompression) on another thread while the caller waits; the simulator runs it
-  // immediately. No other task may use the data that `work` uses.
+  // Runs CPU-heavy work (compression, decompression) on a worker thread and suspends the caller until the work is done.
+  // The simulator runs the work inline. No other task may access the data that `work` uses.
   virtual task<void> run_off_shard(Job work) = 0;
 
   // Sends an HTTP request and returns the response, regardless of its status code. The error describes only the cause;

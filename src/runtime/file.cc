@@ -55,7 +55,7 @@ task<io_result<>> write_file_atomically(FileSystem& files, std::string path, Byt
 
 task<io_result<>> make_directories(FileSystem& files, std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-  std::vector<std::string> parents;  // of the missing directories, innermost first
+  std::vector<std::string> parents;  // the parent of each missing directory, innermost first
   for (std::string missing = path; missing != "/" && missing != "."; missing = parent_of(missing)) {
     const auto status = co_await files.status(missing);
     if (status) break;

@@ -44,16 +44,17 @@ class File {
   // undefined. The parts must stay valid until the task completes.
   virtual task<io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) = 0;
 
-  // Overwrites a few existing bytes synchronously, which may block the shard. For state that must be recorded before
-  // anything else runs.
+  // Overwrites a few existing bytes synchronously, which may block the shard. Use this only for state that must be
+  // recorded before any other task runs.
   virtual io_result<> write_blocking(uint64_t position, ByteView bytes) = 0;
 
   // Flushes written data to stable storage (fdatasync). Never retry after an error: the kernel may have dropped the
   // dirty pages, so the file's contents are unknown even if a retry succeeds.
   virtual task<io_result<>> sync() = 0;
 
-  // Flushes the entire file system that contains this file, including directory entries (syncfs). A writeback error is
-  // reported once per open file, so callers that rely on this must keep a file open at all times.
+  // Flushes the entire file system that contains this file, including directory entries (syncfs). The kernel reports a
+  // writeback error once per open file, so a caller that must detect every such error has to keep the same file open at
+  // all times.
   virtual task<io_result<>> sync_file_system() = 0;
 
   // Truncates or zero-extends the file to `size_bytes`.
@@ -116,11 +117,13 @@ class FileSystem {
   virtual task<io_result<std::vector<DirectoryEntry>>> list(std::string path) = 0;  // sorted by name, without . and ..
   virtual task<io_result<FileStatus>> status(std::string path) = 0;                 // ENOENT if missing
   virtual task<io_result<>> set_modified_ms(std::string path, int64_t modified_ms) = 0;
-  // EWOULDBLOCK if another process holds it.
+  // Acquires an exclusive lock on the file, creating the file if needed. Fails with EWOULDBLOCK if the lock is already
+  // held.
   virtual task<io_result<std::unique_ptr<FileLock>>> lock(std::string path) = 0;
   virtual task<io_result<DiskSpace>> space(std::string path) = 0;
-  // Reads an entire externally managed file, such as a certificate. If its mount hangs, only the caller is blocked.
-  // Fails with EFBIG above `limit_bytes`, and with ESPIPE for special files, because a pipe may never reach EOF.
+  // Reads an entire externally managed file, such as a certificate. If the file's mount hangs, only the calling task
+  // waits, not the shard. Fails with EFBIG above `limit_bytes`, and with ESPIPE for special files, because a pipe may
+  // never reach EOF.
   virtual task<io_result<Bytes>> read_external(std::string path, uint64_t limit_bytes);
   // Returns a canonical identifier for `path`, which need not exist: paths, symlinks and mounts that resolve to the
   // same directory yield the same string. The default implementation only normalizes the path lexically.
@@ -134,7 +137,8 @@ task<io_result<Bytes>> read_file(FileSystem& files, std::string path, uint64_t l
 // `path`.tmp, syncs it, renames it, and syncs the directory. Kafka writes its checkpoints the same way.
 task<io_result<>> write_file_atomically(FileSystem& files, std::string path, Bytes contents);
 
-// Durably creates a directory and its ancestors by syncing the parent of each new directory. No-op if it exists.
+// Durably creates a directory and its ancestors by syncing the parent of each new directory. Does nothing if the
+// directory exists.
 task<io_result<>> make_directories(FileSystem& files, std::string path);
 
 // Removes a directory and everything in it.

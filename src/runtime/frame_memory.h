@@ -1,9 +1,9 @@
 // Memory for coroutine frames: thread-local free lists, one per size class. Frames are allocated and freed constantly,
-// and a general-purpose allocator is several times slower. A frame may be freed on a different thread from the one that
-// allocated it, so each list has a maximum length.
+// and a general-purpose allocator is several times slower. Each list has a maximum length, because a thread that frees
+// other threads' frames would otherwise accumulate them without bound.
 //
 // Sanitizer builds use the general-purpose allocator, so that the sanitizer sees every use after free. With
-// AddressSanitizer, the frames of a simulated process are also linked, for the leak checker
+// AddressSanitizer, the frames of a simulated process are also kept in a linked list for the leak checker
 // (simulated/process_frames.h).
 #pragma once
 
@@ -14,7 +14,7 @@
 namespace moldau::runtime::internal {
 
 #if __has_feature(address_sanitizer)
-// Precedes each frame. Frames outside simulated processes link to themselves.
+// A list node stored before each coroutine frame. Outside a simulated process, the node links only to itself.
 struct FrameLink {
   FrameLink* previous = this;
   FrameLink* next = this;

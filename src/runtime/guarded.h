@@ -1,6 +1,6 @@
 // Guarded: a mutex-protected value that several shards access briefly. Prefer message passing; use this only where a
-// message would wake a shard needlessly. The simulator needs no counterpart, because nothing can suspend while holding
-// the lock.
+// message would wake a shard needlessly. A real mutex is safe in the single-threaded simulator too, because no task can
+// suspend while holding the lock.
 #pragma once
 
 #include <mutex>
@@ -10,7 +10,7 @@ namespace moldau::runtime {
 template <class T>
 class Guarded {
  public:
-  // Returns `use(value)`, which must not call with() again.
+  // Calls `action(value)` with the lock held and returns the result. `action` must not call with() again.
   template <class Use>
   auto with(Use use) {
     const std::lock_guard lock(mutex_);

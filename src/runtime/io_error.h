@@ -8,8 +8,8 @@
 
 namespace moldau::runtime {
 
-// Every io_result embeds an IoError, so its copy and move operations and destructor are out of line: inlined, they
-// accounted for a tenth of the file-handling code size.
+// Every io_result embeds an IoError, so the copy and move operations and the destructor of IoError are defined out of
+// line. When inlined, they accounted for a tenth of the file-handling code size.
 struct IoError {
   IoError();
   IoError(int number, std::string_view failed_operation, std::string path_or_address);
@@ -23,7 +23,7 @@ struct IoError {
   std::string operation;  // "open", "write", "fsync", "connect", ...
   std::string subject;    // path or address
 
-  // "cannot fsync /data/t-0/x.log: Input/output error"
+  // Formats the error, as in "cannot fsync /data/t-0/x.log: Input/output error".
   [[nodiscard]] std::string message() const;
   // Whether the call had no effect because file descriptors or memory ran out. This does not indicate a disk failure,
   // and a retry may succeed. Always false for a flush, where any error means data loss.

@@ -1,4 +1,4 @@
-// KeyedMutex: a mutex for each key, which exists only while a task holds it or waits for it. Served in FIFO order.
+// KeyedMutex: one FIFO mutex per key. A key's mutex exists only while a task holds it or waits for it.
 #pragma once
 
 #include <map>

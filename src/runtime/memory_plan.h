@@ -1,7 +1,8 @@
 // MemoryPlan: how a node divides its memory limit into budgets.
 //
-// Every client-driven allocation either has a budget or is bounded by the memory alarm. This is only the arithmetic;
-// Environment::memory_limit_bytes() supplies the limit. docs/internals/memory.md describes what happens at each limit.
+// Every client-driven allocation either has a budget or is bounded by the memory alarm. This struct only computes the
+// budgets; Environment::memory_limit_bytes() supplies the limit. docs/internals/memory.md describes what happens at
+// each limit.
 #pragma once
 
 #include <algorithm>
@@ -13,25 +14,26 @@ namespace moldau::runtime {
 struct MemoryPlan {
   // The default shard count leaves at least this much memory per shard.
   static constexpr size_t min_shard_bytes = 256 << 20;
-  // Every node can read a batch of this size, regardless of which node accepted it.
+  // The lower bound of max_batch_bytes. Every node can process a batch of this decompressed size, whatever its memory
+  // limit.
   static constexpr size_t min_batch_bytes = 16 << 20;
 
   // Per node:
-  size_t connections = 0;               // a count; each has buffers for small requests
-  size_t replicas = 0;                  // a count
+  size_t connections = 0;               // max connection count; each has buffers for small requests
+  size_t replicas = 0;                  // max number of partition replicas
   size_t frames_bytes = 0;              // incoming request frames
-  size_t offset_map_bytes = 0;          // compaction
+  size_t offset_map_bytes = 0;          // the offset map for log compaction
   size_t metadata_section_bytes = 0;    // ACLs and topic configs; see quorum/metadata_limits.h
-  size_t tokens_bytes = 0;              // delegation tokens; a request may compute the HMAC of each
+  size_t tokens_bytes = 0;              // delegation tokens; one request may compute the HMAC of every token
   std::array<size_t, 3> alarm_bytes{};  // heap size threshold for each AlarmLevel
   // Per shard:
   size_t requests_bytes = 0;      // decoded requests, their working memory, and unsent responses
-  size_t descriptions_bytes = 0;  // responses that describe stored state, until they are encoded
+  size_t descriptions_bytes = 0;  // describe and list responses, until they are encoded
   size_t sessions_bytes = 0;      // fetch sessions; share sessions get the same amount
   // Per frame, request or batch:
   size_t max_frame_bytes = 0;
-  size_t max_request_weight_bytes = 0;  // see protocol::Reader
-  size_t max_batch_bytes = 0;           // decompressed; processing needs a small multiple of this
+  size_t max_request_weight_bytes = 0;  // estimated memory of a decoded request; see protocol::Reader
+  size_t max_batch_bytes = 0;           // decompressed size; processing needs a small multiple of this
 
   [[nodiscard]] static constexpr MemoryPlan of(size_t limit_bytes, size_t shards) {
     constexpr size_t mib = 1 << 20;

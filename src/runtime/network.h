@@ -1,7 +1,8 @@
-// TCP connections and listeners, as interfaces.
+// Interfaces for TCP connections and listeners.
 //
-// A Connection belongs to one shard, where at most one task reads it and one writes it. After a failed or cancelled
-// operation, close it. Output may contain file ranges, which the real network sends with sendfile.
+// A Connection belongs to one shard, and allows at most one read and one write in progress at a time. Close the
+// connection after a failed or canceled operation. Output may contain file ranges, which the real network sends with
+// sendfile.
 #pragma once
 
 #include <cstdint>
@@ -38,17 +39,17 @@ class Connection {
  public:
   virtual ~Connection() = default;
 
-  // The ticket that Admission issued for this connection; released with it.
+  // The ticket that admission control issued for this connection. It is released when the connection is destroyed.
   std::shared_ptr<void> ticket;
 
   // Waits for at least one byte. Returns the number of bytes read, or 0 when the peer has closed its side.
   virtual task<io_result<size_t>> read(MutableByteView buffer) = 0;
 
-  // Sends all parts in order. Fails with EPROTO if a file ends before its range does: the peer expects bytes that do
-  // not exist.
+  // Sends all parts in order. Fails with EPROTO if a file range extends past the end of its file, because the peer has
+  // been promised bytes that cannot be sent.
   virtual task<io_result<>> write(std::span<const OutputPart> parts) = 0;
 
-  // Closes the connection immediately; pending operations fail with ECANCELED. May be called twice.
+  // Closes the connection immediately; pending operations fail with ECANCELED. Idempotent.
   virtual void close() = 0;
 
   [[nodiscard]] virtual const Address& peer() const = 0;
@@ -62,17 +63,17 @@ class Admission {
   static constexpr int64_t until_notified = INT64_MAX;
 
   virtual ~Admission() = default;
-  // Called before each accept. Returns 0 to accept now, or the delay until the next check; `until_notified` waits for
-  // Listener::recheck_admission().
+  // Called before each accept. Returns 0 to accept now, or the delay in microseconds until the next check. Returning
+  // `until_notified` suspends accepting until Listener::recheck_admission() is called.
   [[nodiscard]] virtual int64_t wait_us() = 0;
-  // Returns a ticket for an accepted connection, or null to close it immediately.
+  // Returns a ticket that the accepted connection holds for its lifetime, or null to close the connection immediately.
   [[nodiscard]] virtual std::shared_ptr<void> admit(const Address& peer) = 0;
 };
 
 class Listener {
  public:
   virtual ~Listener() = default;
-  [[nodiscard]] virtual Address address() const = 0;  // with the actual port
+  [[nodiscard]] virtual Address address() const = 0;  // the bound address, with the actual port
   virtual void close() = 0;                           // stops accepting; existing connections stay open
   virtual void recheck_admission() = 0;               // call on the listener's shard
 };
@@ -92,8 +93,8 @@ class Network {
  public:
   virtual ~Network() = default;
 
-  // `serve` is called for each accepted connection; connections are assigned to shards round-robin. It is a plain
-  // function and spawns its tasks into its own Scope.
+  // Called for each accepted connection, on the shard that the connection is assigned to (round-robin). The handler is
+  // not a coroutine, so it must spawn any tasks into its own Scope.
   using Serve = std::function<void(std::unique_ptr<Connection>)>;
   virtual io_result<std::unique_ptr<Listener>> listen(const Address& address, Serve serve,
                                                       const ListenOptions& options) = 0;
@@ -104,8 +105,8 @@ class Network {
   // Fails with ETIMEDOUT after timeout_ms. The connection belongs to the caller's shard.
   virtual task<io_result<std::unique_ptr<Connection>>> connect(Address address, int64_t timeout_ms) = 0;
 
-  // Returns hosts that listen() accepts without blocking, in order of preference: the addresses of a hostname (the DNS
-  // lookup may take seconds), or otherwise `host` itself.
+  // Resolves a hostname to IP addresses, in order of preference, so that listen() need not block on a DNS lookup, which
+  // may take seconds. An IP address or an empty host is returned unchanged.
   virtual task<io_result<std::vector<std::string>>> resolve_host(std::string host) {
     return ready(io_result<std::vector<std::string>>(std::vector{std::move(host)}));
   }

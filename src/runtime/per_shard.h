@@ -1,7 +1,7 @@
 // PerShard: one instance of T per shard, used only on that shard, with helpers to call all instances concurrently.
 //
-// Built before the node starts serving and immutable afterward, so any shard may look up an instance. The owner
-// destroys it after the last call has completed.
+// A PerShard is built before the node starts serving and is immutable afterward, so any shard may look up an instance.
+// It must not be destroyed until the last call has completed.
 #pragma once
 
 #include <memory>
@@ -43,8 +43,8 @@ class PerShard {
   [[nodiscard]] auto begin() const { return instances_.begin(); }
   [[nodiscard]] auto end() const { return instances_.end(); }
 
-  // Calls `work(instance)` on all shards concurrently, each on its own thread, and waits for all of them. `work`
-  // returns a value, void, or a task of either. Returns the values in shard order.
+  // Calls `work(instance)` for all instances concurrently, each on its own shard, and waits for all calls to finish.
+  // `work` returns a value, void, or a task of either. Returns the values in shard order.
   template <class Work>
   auto on_all(Work work) const {
     return on_some([](size_t) { return true; }, std::move(work));

@@ -1,8 +1,8 @@
 // Scope: the owner of background tasks. `spawn` starts a task now; `join` waits for all of them.
 //
-// Use it for tasks that outlive the function that starts them (a connection's reader, a retention loop). The owner
-// first asks its tasks to end (closes the connection, sets a flag), then awaits join(). Destroying a scope with running
-// tasks fails an assertion. Used on one shard.
+// Use a Scope for tasks that outlive the function that starts them (a connection's reader, a retention loop). The
+// scope's owner first signals the tasks to stop, for example by closing the connection or setting a flag, and then
+// awaits join(). Destroying a scope with running tasks fails an assertion. A scope must be used on a single shard.
 #pragma once
 
 #include "runtime/signal.h"
@@ -25,7 +25,7 @@ class Scope {
 
   [[nodiscard]] int running() const { return running_; }
 
-  // Returns when no task is running, including tasks spawned while it waits.
+  // Returns when no task is running, including tasks spawned during the wait.
   [[nodiscard]] task<void> join() {
     while (running_ > 0) co_await finished_.wait();
   }

@@ -1,9 +1,9 @@
 // A shard: a run queue and timers, run by one thread (or simulated thread) at a time. A shard owns its data
 // exclusively.
 //
-// Call everything on the shard itself, except `post` and `enter`, which any thread may call. Jobs and coroutines
-// run in the order in which they became ready. A turn that takes more than 10 ms delays all other work, so it is
-// logged.
+// All methods must be called on the shard itself, except `post` and `enter`, which any thread may call. Jobs and
+// coroutines run in the order in which they became ready. An event loop iteration that takes more than 10 ms delays all
+// other work on the shard, so it is logged.
 #pragma once
 
 #include <coroutine>
@@ -29,27 +29,28 @@ class Shard {
   // Zero-based within the node; the quorum shard has the highest index.
   [[nodiscard]] int index() const { return index_; }
 
-  // The shard that the calling thread is running; asserts that there is one.
+  // The shard that the calling thread is running. Fails an assertion if called outside a shard.
   [[nodiscard]] static Shard& current();
   [[nodiscard]] static Shard* current_or_null();
 
-  // Runs `job` on this shard, after everything already queued. Any thread.
+  // Runs `job` on this shard, after everything already queued. May be called on any thread.
   virtual void post(Job job) = 0;
 
-  // Resumes a coroutine of this shard, after everything already queued. Own thread only.
+  // Resumes a coroutine of this shard, after everything already queued. Call only on this shard.
   virtual void resume_soon(std::coroutine_handle<> coroutine) = 0;
 
-  // Monotonic microseconds since an arbitrary start, read once per turn.
+  // Monotonic time in microseconds since an arbitrary start, cached at the start of each event loop iteration.
   [[nodiscard]] virtual int64_t now_us() const = 0;
   [[nodiscard]] int64_t now_ms() const { return now_us() / 1000; }
 
-  // An uncached reading of the same clock, for measuring durations within a turn.
+  // An uncached reading of the now_us() clock, for measuring durations within an event loop iteration.
   [[nodiscard]] virtual int64_t read_clock_us() const { return now_us(); }
 
-  // Whether the current turn has taken so long that work should yield or leave the shard.
+  // Whether the current event loop iteration has taken more than 10 ms, so that long-running work should yield or move
+  // to a worker thread.
   [[nodiscard]] bool is_turn_long() const { return read_clock_us() - now_us() > 10'000; }
 
-  // Runs `job` on this shard once now_us() >= deadline_us. Cancelling a timer that has fired has no effect.
+  // Runs `job` on this shard once now_us() >= deadline_us. Canceling a timer that has fired has no effect.
   virtual TimerId call_at(int64_t deadline_us, Job job) = 0;
   virtual void cancel(TimerId timer) = 0;
 
@@ -68,15 +69,15 @@ class Shard {
 
  protected:
   explicit Shard(int index) : index_(index) {}
-  // Implementations call this before and after they run code of the shard.
+  // Sets the calling thread's current shard. Implementations call this before and after running a shard's jobs.
   static void set_current(Shard* shard);
 
  private:
   int index_;
 };
 
-// Runs the task that `make` returns on `target`, then continues on the caller's shard with its value. `make` runs on
-// the target shard. It must not be a coroutine itself, and must keep alive everything that its task uses.
+// Calls `make` on `target`, awaits the returned task there, and then resumes on the caller's shard with the task's
+// result. `make` must not be a coroutine itself, and must keep alive everything that the task uses.
 template <class Make>
 auto call_on(Shard& target, Make make) -> task<typename std::invoke_result_t<Make&>::value_type> {
   using T = typename std::invoke_result_t<Make&>::value_type;
@@ -92,7 +93,7 @@ auto call_on(Shard& target, Make make) -> task<typename std::invoke_result_t<Mak
   }
 }
 
-// Suspends the calling coroutine for `duration_ms`, by its shard's clock.
+// Suspends the calling coroutine for `duration_ms`, as measured by its shard's clock.
 [[nodiscard]] inline auto sleep_ms(int64_t duration_ms) {
   struct Awaiter {
     int64_t duration_ms;

@@ -1,7 +1,7 @@
 // Signal: a condition variable for the tasks of one shard.
 //
-// It does not remember notifications, so waiters must check their condition in a loop. They resume in the order in
-// which they began to wait, and always later from the run queue, never inside notify.
+// A notification is lost if no task is waiting, so waiters must check their condition in a loop. Waiters resume in FIFO
+// order, and always from the run queue, never inside the notify call.
 #pragma once
 
 #include <coroutine>

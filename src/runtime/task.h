@@ -1,9 +1,10 @@
 // task<T>: the coroutine type for all asynchronous operations. docs/internals/tasks.md has the full contract.
 //
-// - Lazy: it starts when awaited or passed to a Scope. Move-only; awaited at most once.
-// - Owned: the awaiting coroutine owns its frame. A started task always runs to completion; it cannot be destroyed
-//   while suspended. To cancel it, close its connection, cancel its timer or set its flag; it then returns normally.
-// - Bound to the shard that runs it. Only `Shard::enter` and `call_on` move it to another shard.
+// - Lazy: a task starts when awaited or passed to a Scope. It is move-only and may be awaited at most once.
+// - Owned: the awaiting coroutine owns the task's frame. A started task always runs to completion and cannot be
+//   destroyed while suspended. To cancel a task, close its connection, cancel its timer or set its stop flag; the task
+//   then returns normally.
+// - Bound to the shard that runs it. Only `Shard::enter` and `call_on` move a task to another shard.
 // - No exceptions: an exception that escapes a task aborts the process.
 // - Shared state may change at any suspension point: recheck your conditions afterward.
 //
@@ -129,7 +130,8 @@ inline task<void> internal::Promise<void>::get_return_object() noexcept {
   return task<void>(std::coroutine_handle<Promise>::from_promise(*this));
 }
 
-// `return ready(value);` in a function that returns task<T> but is not a coroutine.
+// Returns an already completed task. Write `return ready(value);` in a function that returns task<T> but is not a
+// coroutine.
 template <class T>
 [[nodiscard]] task<std::decay_t<T>> ready(T&& value) {
   return task<std::decay_t<T>>::finished(std::forward<T>(value));

@@ -43,7 +43,7 @@ TEST(Task, awaiting_in_a_loop_does_not_grow_the_stack) {
   EXPECT_EQ(sum, 42'000'000);
 }
 
-TEST(Task, that_is_ready_needs_no_frame) {
+TEST(Task, ready_task_needs_no_coroutine_frame) {
   int seen = 0;
   Scope scope;
   scope.spawn(store(ready(7), seen));

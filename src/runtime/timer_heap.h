@@ -1,8 +1,8 @@
 // TimerHeap: the timers of one shard, ordered by deadline, then by creation.
 //
-// Owned by a Shard implementation; used only on its thread. Adding, firing and cancelling a timer cost O(log n).
-// Cancelling removes the timer immediately, so request deadlines that never fire do not accumulate. The heap allocates
-// only when it exceeds its largest size so far. It neither runs jobs nor reads a clock.
+// Owned by a Shard implementation; used only on that shard. Adding, firing and canceling a timer cost O(log n).
+// Canceling removes the timer immediately, so request deadlines that never fire do not accumulate. The heap allocates
+// memory only when it grows past its previous peak size. It neither runs jobs nor reads a clock.
 #pragma once
 
 #include <cstdint>
@@ -15,18 +15,18 @@ namespace moldau::runtime {
 class TimerHeap {
  public:
   TimerId add(int64_t deadline_us, Job job);
-  // Returns false if the timer has already fired or been cancelled.
+  // Returns false if the timer has already fired or been canceled.
   bool cancel(TimerId timer);
 
   [[nodiscard]] bool empty() const { return heap_.empty(); }
   [[nodiscard]] size_t size() const { return heap_.size(); }
-  // INT64_MAX if there is no timer.
+  // The earliest deadline, or INT64_MAX if there is no timer.
   [[nodiscard]] int64_t next_deadline_us() const { return heap_.empty() ? INT64_MAX : heap_.front().deadline_us; }
 
   // The sequence number of the next timer. Pass it to take_due() to skip timers created after this call.
   [[nodiscard]] uint64_t next_sequence() const { return next_sequence_; }
-  // Removes the earliest timer and returns its job, if it is due at now_us and older than `before_sequence`; otherwise
-  // returns an empty job.
+  // If the earliest timer is due at `now_us` and its sequence number is below `before_sequence`, removes that timer and
+  // returns its job. Otherwise returns an empty job.
   [[nodiscard]] Job take_due(int64_t now_us, uint64_t before_sequence = UINT64_MAX);
 
  private:
@@ -38,7 +38,7 @@ class TimerHeap {
   struct Slot {
     Job job;
     uint32_t generation = 1;
-    uint32_t position = 0;  // in heap_; for a free slot, the next free one
+    uint32_t position = 0;  // index in heap_; for a free slot, the index of the next free slot
   };
 
   static bool before(const Entry& a, const Entry& b) {

@@ -21,7 +21,7 @@ TEST(TimerHeap, fires_by_deadline_then_in_order_of_creation) {
   EXPECT_EQ(timers.next_deadline_us(), INT64_MAX);
 }
 
-TEST(TimerHeap, leaves_timers_created_while_firing_for_the_next_turn) {
+TEST(TimerHeap, defers_timers_created_while_firing_to_the_next_iteration) {
   TimerHeap timers;
   timers.add(1, [] {});
   const uint64_t limit = timers.next_sequence();

@@ -77,8 +77,8 @@ TEST(TrustedClock, accepts_confirmed_jump) {
   });
 }
 
-// While the machine is suspended, both uptime and the wall clock advance, regardless of its other clocks.
-TEST(TrustedClock, sleep_does_not_count_as_a_jump) {
+// Uptime includes the time that the machine is suspended, so uptime and the wall clock advance together.
+TEST(TrustedClock, system_suspend_does_not_count_as_a_jump) {
   ClockWorld fixture;
   fixture.run([&](TrustedClock& clock, Environment& environment) {
     clock.trust(environment.wall_clock_ms(), environment.uptime_ms() - 48 * hour_ms);

@@ -22,7 +22,7 @@ struct SocketAddress {
 // Resolves the host name, which may block for seconds. Returns the addresses in the resolver's order of preference, or
 // EHOSTUNREACH if the name does not exist.
 [[nodiscard]] io_result<std::vector<SocketAddress>> resolve_address(const Address& address);
-// Returns IPv4-mapped IPv6 addresses as IPv4.
+// Converts a socket address to an Address. IPv4-mapped IPv6 addresses are returned as IPv4.
 [[nodiscard]] Address to_address(const SocketAddress& address);
 [[nodiscard]] Address local_address(int descriptor);
 

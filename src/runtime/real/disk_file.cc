@@ -84,7 +84,7 @@ ssize_t DiskFile::read_cached(uint64_t position, MutableByteView buffer) const {
 }
 
 std::optional<uint64_t> DiskFile::cached_pages(uint64_t position, uint64_t size_bytes) const {
-  constexpr long cachestat_syscall = 451;  // Linux 6.5
+  constexpr long cachestat_syscall = 451;  // available since Linux 6.5
   struct {
     uint64_t offset, size;
   } range{position, size_bytes};
@@ -99,11 +99,12 @@ bool DiskFile::is_cached(uint64_t position, uint64_t size_bytes) const {
   MOLDAU_ASSERT(size_bytes > 0);
   if (mount_.in_memory) return true;
   const auto cached = cached_pages(position, size_bytes);
-  if (!cached) return true;  // unknown; sendfile may block
+  if (!cached) return true;  // cache state unknown: assume cached, although sendfile may block
   static const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   const uint64_t end = position + size_bytes;
   if (*cached < (end + page - 1) / page - position / page) return false;
-  // A page counts as cached as soon as the kernel starts reading it. Readahead is sequential, so check the last page.
+  // cachestat counts a page as soon as the kernel starts reading it from disk. Readahead is sequential, so if the last
+  // page is readable, the whole range should be.
   std::byte last;
   return read_cached(end - 1, {&last, 1}) != -EAGAIN || !mount_.read_nowait.load(std::memory_order_relaxed);
 }
@@ -133,7 +134,8 @@ task<io_result<size_t>> DiskFile::read_once_at(uint64_t position, MutableByteVie
   return read_uncached(position, buffer);
 }
 
-// Uses a separate descriptor with readahead disabled, so that later reads do not mistake read-ahead pages for hot data.
+// Reads without leaving the data in the page cache. Uses a separate descriptor with readahead disabled; otherwise the
+// next read_once_at() would find the read-ahead pages cached, treat them as hot data, and not evict them.
 task<io_result<size_t>> DiskFile::read_uncached(uint64_t position, MutableByteView buffer) {
   const ssize_t n = co_await on_io_thread(pool_, Lane::quick, [&]() -> ssize_t {
     const Descriptor reopened(

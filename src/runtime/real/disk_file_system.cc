@@ -56,8 +56,8 @@ int make_directories(const std::string& path) {
   return S_ISDIR(found.st_mode) ? 0 : ENOTDIR;
 }
 
-// A directory sync retries when file descriptors run out: the preceding rename must survive a power loss, and the
-// caller cannot roll it back.
+// A directory sync retries when file descriptors run out, because the preceding rename must survive a power loss and
+// the caller cannot undo the rename.
 constexpr int max_open_retries = 100;
 constexpr std::chrono::milliseconds open_retry_backoff{50};
 
@@ -137,8 +137,8 @@ io_result<FilePtr> DiskFileSystem::finish_open(int fd, int open_error, std::stri
   struct stat status{};
   if (fstat(descriptor.get(), &status) != 0) return fail(IoError{errno, "stat", std::move(path)});
   if (S_ISDIR(status.st_mode)) return fail(IoError{EISDIR, "open", std::move(path)});
-  // Apache Kafka and older Moldau versions left these files world-readable. Files owned by another user are left
-  // unchanged.
+  // Restrict files that may contain secrets to their owner, because Apache Kafka and older Moldau versions left them
+  // world-readable. Files owned by another user are left unchanged.
   if ((status.st_mode & 0077) != 0 && is_private_(path)) (void)fchmod(descriptor.get(), 0600);
   MountTraits& mount = mount_of(descriptor.get(), status.st_dev);
   return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), pool_, mount);

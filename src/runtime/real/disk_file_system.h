@@ -38,7 +38,7 @@ class DiskFileSystem final : public FileSystem {
   io_result<FilePtr> finish_open(int descriptor, int error, std::string path);
   MountTraits& mount_of(int descriptor, dev_t device);
   int sync_directory_blocking(const std::string& path, const char*& operation);
-  // Returns whether `error` is EMFILE or ENFILE, and logs advice the first time it is.
+  // Returns whether `error` is EMFILE or ENFILE. Logs advice for the operator on the first such error.
   bool check_too_many_open_files(int error);
 
   IoPool& pool_;

@@ -108,7 +108,7 @@ task<FilePtr> make_cold_file(Environment& environment, std::string path, size_t 
   co_return file;
 }
 
-// False on tmpfs, or if cachestat is unavailable.
+// Whether the file was verifiably evicted from the page cache. False on tmpfs, or if cachestat is unavailable.
 bool can_be_cold(const DiskFile& file) { return file.cached_pages(0, 1) == 0; }
 
 TEST(DiskFile, prefetch_caches_range_up_to_eof) {

@@ -63,15 +63,17 @@ void pin_to(const cpu_set_t& allowed, int n) {
   }
 }
 
-// One thread per shard, or more if memory allows, so that a few long jobs do not block the short ones.
+// The number of compute threads: one per shard, or more if memory allows, so that a few long jobs do not block short
+// jobs.
 int compute_threads(const RealOptions& options) {
   const MemoryPlan plan = MemoryPlan::of(options.memory_limit_bytes, static_cast<size_t>(options.shards));
   const size_t max_by_memory = options.memory_limit_bytes / 12 / plan.max_batch_bytes;
   return std::max({options.shards, 2, static_cast<int>(std::min<size_t>(max_by_memory, 8))});
 }
 
-// By default glibc gives each thread an arena, and after some time keeps even blocks of 32 MiB there for reuse
-// (mallopt(3)). A node with little memory cannot afford that in every thread that has once held a large batch.
+// By default, glibc gives each thread a malloc arena and eventually retains freed blocks of up to 32 MiB there for
+// reuse (mallopt(3)). A node with little memory cannot afford such blocks in every thread that has ever processed a
+// large batch.
 void return_large_blocks_to_the_kernel() {
   mallopt(M_MMAP_THRESHOLD, 2 << 20);
   mallopt(M_TRIM_THRESHOLD, 4 << 20);
@@ -152,7 +154,8 @@ class LinuxEnvironment final : public RealEnvironment {
         shard_threads.run(static_cast<size_t>(i));
       });
     }
-    // Not pinned: the quorum has little to do, and should not wait for a busy core while another is idle.
+    // The quorum thread is not pinned: it has little work, and should not wait for a busy core while another core is
+    // idle.
     threads.emplace_back([this] {
       for (EventLoop loop(*quorum_shard_); !loop.is_stopped();) loop.run_turn();
     });

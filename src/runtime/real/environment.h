@@ -1,8 +1,8 @@
 // The real Environment: one thread with an epoll loop per shard, a small pool of I/O threads, Linux files and TCP
 // sockets.
 //
-// The program creates one and passes its main task to run(). SIGPIPE is ignored from then on, because sendfile has no
-// flag to suppress it.
+// The program creates one RealEnvironment and passes the main task to run(). Creating the environment makes the process
+// ignore SIGPIPE, because sendfile has no flag to suppress that signal.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@ struct RealOptions {
   int shards = 1;
   bool shares_threads = false;  // whether lightly loaded shards share a thread (shard_threads.h)
   bool pin = false;             // bind shard i to the i-th CPU available to this process
-  int io_threads = 8;           // maximum; threads start when first needed
+  int io_threads = 8;           // maximum I/O thread count; threads start on demand
   size_t memory_limit_bytes = size_t{16} << 30;
   // Called on shard 0 for each SIGTERM, SIGINT and SIGHUP. If empty, the signals keep their default effect.
   std::function<void(int signal)> on_signal;
@@ -27,8 +27,9 @@ struct RealOptions {
 
 class RealEnvironment : public Environment {
  public:
-  // Turns the calling thread into shard 0, runs the task returned by `main` on it, then stops all shards and returns.
-  // `main` must first shut down everything that it started: connections, listeners and scopes. Call only once.
+  // Turns the calling thread into shard 0 and runs the task returned by `main` there. When that task ends, stops all
+  // shards and returns. Before ending, the task must shut down everything that it started: connections, listeners and
+  // scopes. Call only once.
   virtual void run(std::move_only_function<task<void>()> main) = 0;
 };
 

@@ -65,11 +65,12 @@ task<void> rendezvous(Environment& environment, std::atomic<int>& arrived, int e
   });
 }
 
-// This must also hold when a pool thread is already idle, since it can pick up only one of the jobs.
-TEST(RealEnvironment, jobs_submitted_in_one_turn_run_concurrently) {
+// The pool must start more threads even when one thread is already idle, since that thread can pick up only one of the
+// jobs.
+TEST(RealEnvironment, jobs_submitted_in_one_iteration_run_concurrently) {
   run_in_environment(4, [&](Environment& environment) -> task<void> {
     co_await environment.run_off_shard([] {});
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));  // until the pool thread is idle again
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));  // wait until the pool thread is idle again
     std::atomic<int> arrived{0};
     Scope jobs;
     for (int i = 0; i < 4; ++i) jobs.spawn(rendezvous(environment, arrived, 4));
@@ -217,7 +218,7 @@ TEST(RealEnvironment, uses_no_cpu_while_idle) {
   rusage before{};
   rusage after{};
   run_in_environment(4, [&](Environment& environment) -> task<void> {
-    // Threads that are still starting wait for locks, which would count too.
+    // Let all threads finish starting, because their lock waits would also count as context switches.
     for (Shard* shard : environment.shards()) (void)co_await call_on(*shard, shard_thread_id);
     (void)co_await call_on(environment.quorum_shard(), shard_thread_id);
     co_await sleep_ms(100);
@@ -225,7 +226,7 @@ TEST(RealEnvironment, uses_no_cpu_while_idle) {
     co_await sleep_ms(100);
     getrusage(RUSAGE_SELF, &after);
   });
-  EXPECT_LE(after.ru_nvcsw - before.ru_nvcsw, 20);  // polling every few milliseconds would cause hundreds
+  EXPECT_LE(after.ru_nvcsw - before.ru_nvcsw, 20);  // polling would cause hundreds of context switches
 }
 
 TEST(RealEnvironment, random_numbers_differ_between_shards_and_calls) {

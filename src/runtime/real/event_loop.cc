@@ -15,7 +15,7 @@ constexpr int64_t long_turn_us = 10'000;
 constexpr int64_t warning_interval_us = 1'000'000;
 constexpr int max_rounds_per_turn = 32;
 constexpr int max_events_per_poll = 128;
-constexpr long epoll_pwait2_call = 441;  // on x86-64 and arm64; glibc has no wrapper before 2.35
+constexpr long epoll_pwait2_call = 441;  // syscall number on x86-64 and arm64; no wrapper before glibc 2.35
 
 // Waits for events until deadline_us; INT64_MAX waits indefinitely, a deadline up to now_us does not wait.
 int wait_for_events(int epoll, epoll_event* events, int64_t deadline_us, int64_t now_us) {
@@ -42,7 +42,8 @@ void record_events(const epoll_event* events, int count) {
 
 }  // namespace
 
-// Level-triggered, because one call may not drain all events of an attached shard.
+// The attached shard's epoll set is registered level-triggered, because one epoll_wait call may not drain all of its
+// events.
 bool EventLoop::attach(EventShard& shard) {
   epoll_event event{.events = EPOLLIN, .data = {.ptr = static_cast<Pollable*>(&attached_.emplace_back(shard))}};
   if (epoll_ctl(primary_.epoll_.get(), EPOLL_CTL_ADD, shard.epoll_.get(), &event) != 0) {
@@ -90,8 +91,9 @@ void EventLoop::run_turn(int64_t deadline_us) {
     report_long_turn(now_us_ - started_us);
 }
 
-// Jobs posted during a round run in the next round, regardless of shard order. All appends of a request therefore
-// happen in the same round, and the fetches that they wake see all of them. Returns false if there was no work.
+// Runs each shard's ready jobs once, and returns false if there were none. Jobs posted during a round run in the next
+// round, regardless of shard order. All appends of a Produce request therefore happen in the same round, and a fetch
+// that wakes up sees all of those appends.
 bool EventLoop::run_round() {
   for (EventShard* shard : shards_) shard->drain_posted();
   bool did_work = false;
@@ -122,7 +124,7 @@ void EventLoop::report_long_turn(int64_t duration_us) {
   ++long_turns_;
   if (now_us_ < next_warning_us_) return;
   next_warning_us_ = now_us_ + warning_interval_us;
-  log_warning("an event loop turn on shard {} took {} ms; {} turns so far took over {} ms", primary_.index(),
+  log_warning("an event loop iteration on shard {} took {} ms; {} iterations so far took over {} ms", primary_.index(),
               duration_us / 1000, long_turns_, long_turn_us / 1000);
 }
 

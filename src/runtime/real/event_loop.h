@@ -1,9 +1,9 @@
 // EventLoop: runs a thread's primary shard, plus any number of attached shards.
 //
-// Each turn runs expired timers, followed by rounds in which every shard runs its ready and posted jobs. Between turns,
-// the thread waits on the primary shard's epoll set, in which the epoll sets of the attached shards are nested. As a
-// result, an idle loop uses no CPU, messages between its shards need no system call, and a shard can migrate without
-// re-registering its connections.
+// Each iteration runs expired timers, followed by rounds in which every shard runs its ready and posted jobs. Between
+// iterations, the thread waits on the primary shard's epoll set, in which the epoll sets of the attached shards are
+// nested. As a result, an idle loop uses no CPU, messages between shards on the same loop need no system call, and a
+// shard can migrate to another loop without re-registering its connections.
 //
 // Not thread-safe, except for busy_us().
 #pragma once
@@ -20,17 +20,17 @@ class EventLoop {
  public:
   explicit EventLoop(EventShard& primary) : primary_(primary), shards_{&primary} {}
 
-  // No other loop may be running the shard. Returns false if epoll_ctl fails.
+  // Adds a shard to this loop. No other loop may be running the shard. Returns false if epoll_ctl fails.
   [[nodiscard]] bool attach(EventShard& shard);
   void detach(EventShard& shard);
 
-  // Waits until there is work, but not beyond `deadline_us`, and runs a turn.
+  // Waits until there is work, but not beyond `deadline_us`, and runs one iteration.
   void run_turn(int64_t deadline_us = INT64_MAX);
   // Whether the primary shard has been stopped and has no work left.
   [[nodiscard]] bool is_stopped() const;
-  // When the last turn ended.
+  // The monotonic time at which the last iteration ended.
   [[nodiscard]] int64_t now_us() const { return now_us_; }
-  // Total duration of all turns so far, including the current one. Thread-safe.
+  // Total duration of all iterations so far, including the current iteration. Thread-safe.
   [[nodiscard]] int64_t busy_us(int64_t now_us) const;
 
  private:
@@ -48,7 +48,8 @@ class EventLoop {
   std::vector<EventShard*> shards_;  // `primary_` and the attached shards
   std::list<AttachedShard> attached_;
   int64_t now_us_ = monotonic_us();
-  // Between turns: the total busy time. During a turn: that total minus the turn's start time, which is negative.
+  // Between iterations, this is the total busy time. During an iteration, it is that total minus the iteration's start
+  // time; the result is negative, so busy_us() can tell the two cases apart with one atomic load.
   std::atomic<int64_t> busy_us_{0};
   int64_t next_warning_us_ = 0;
   uint64_t long_turns_ = 0;

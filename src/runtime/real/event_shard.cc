@@ -18,7 +18,7 @@ EventShard::EventShard(int index)
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       now_us_(monotonic_us()) {
   MOLDAU_ASSERT_MSG(epoll_.valid() && wake_.valid(), "cannot create an epoll or eventfd descriptor");
-  // Each write is an edge, so the counter is never read.
+  // Each write to the eventfd triggers a new edge, so its counter never needs to be read.
   epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   MOLDAU_ASSERT(epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) == 0);
 }
@@ -35,8 +35,8 @@ void EventShard::post(Job job) {
     posted_.push_back(std::move(job));
     has_posted_.store(true, std::memory_order_seq_cst);
   }
-  // Dekker's pattern: the shard sets `asleep_`, then checks for posts; we post, then check `asleep_`. At least one side
-  // sees the other's write.
+  // Dekker's pattern: the shard sets `asleep_` and then checks for posted jobs, while this thread posts and then checks
+  // `asleep_`. At least one side sees the other's write, so no wakeup is lost.
   if (asleep_.load(std::memory_order_seq_cst) && asleep_.exchange(false)) {
     const uint64_t one = 1;
     [[maybe_unused]] const ssize_t written = ::write(wake_.get(), &one, sizeof one);

@@ -1,10 +1,11 @@
 // EventShard: a shard with an epoll set, a run queue and timers. One EventLoop at a time runs it.
 //
-// Descriptors are registered once, edge-triggered. A turn records all events before it runs any job, so a job may close
-// a descriptor that has a pending event.
+// Descriptors are registered once, edge-triggered. An event loop iteration records all events before it runs any job,
+// so a job may close a descriptor that has a pending event.
 //
-// Operations that complete immediately do not end the turn. Code that may repeat them indefinitely (a socket with a
-// fast peer) must check is_turn_over() and yield, so that one connection cannot monopolize the shard.
+// Operations that complete immediately do not return control to the event loop. Code that may repeat such operations
+// indefinitely (a socket with a fast peer) must check is_time_slice_expired() and yield, so that one connection cannot
+// monopolize the shard.
 #pragma once
 
 #include <sys/epoll.h>
@@ -48,14 +49,14 @@ class EventShard final : public Shard {
   [[nodiscard]] bool watch(int descriptor, uint32_t events, Pollable& pollable);
   void unwatch(int descriptor);
 
-  // Whether this turn has used up its time slice.
+  // Whether the current event loop iteration has used up its time slice.
   [[nodiscard]] bool is_turn_over(int64_t slice_us = turn_us) const { return read_clock_us() - now_us_ >= slice_us; }
   static constexpr int64_t turn_us = 1000;
-  // Bounds long sends, which would otherwise continue as long as the peer keeps reading, and the interval between
-  // polls. A new event waits at most slightly longer than this.
+  // A shorter time slice that bounds both long sends, which would otherwise continue as long as the peer keeps reading,
+  // and the interval between epoll calls. A new event waits at most slightly longer than this.
   static constexpr int64_t send_turn_us = 100;
 
-  // Memory for the current turn only: never keep it across a suspension.
+  // A scratch buffer shared by all tasks on the shard. Never use it across a suspension point.
   static constexpr size_t scratch_size_bytes = 256 * 1024;
   [[nodiscard]] MutableByteView scratch();
 

@@ -13,7 +13,7 @@ namespace moldau::runtime::real {
 namespace {
 
 // POSIX record locks are per process: they do not exclude a second caller in the same process, and closing any
-// descriptor of the file releases them. So we track the files that we have locked and never reopen them.
+// descriptor of a file releases the lock on that file. So this code tracks the locked files and never reopens them.
 using FileId = std::pair<dev_t, ino_t>;
 std::mutex locked_mutex;
 std::set<FileId>& locked_files() {

@@ -1,10 +1,10 @@
 // IoPool: a few threads for operations that would block a shard: cold reads, flushes, name resolution, heavy
 // computation.
 //
-// `co_await on_io_thread(pool, lane, f)` runs f on a pool thread, then resumes on the caller's shard with its result. f
-// lives in the caller's frame and may use the caller's data. Flushes may occupy all but one of the I/O threads, so that
-// fsync on a slow disk does not delay reads. Compute jobs have a separate limit, which also bounds their memory use.
-// Threads start on demand.
+// `co_await on_io_thread(pool, lane, f)` runs `f` on a pool thread, then resumes on the caller's shard with the result.
+// `f` lives in the caller's coroutine frame and may use the caller's data. A lane is a work queue with its own
+// concurrency limit. Flushes may occupy all but one of the I/O threads, so that fsync on a slow disk does not delay
+// reads. Compute jobs have a separate limit, which also bounds their memory use. Threads start on demand.
 #pragma once
 
 #include <array>
@@ -81,7 +81,7 @@ auto on_io_thread(IoPool& pool, Lane lane, F f) {
           self.f();
         else
           self.value.emplace(self.f());
-        // Once posted, the coroutine may resume and destroy the frame that holds this awaiter.
+        // Do not touch `self` after posting: the coroutine may resume and destroy the frame that holds this awaiter.
         self.caller_shard->post([handle = self.caller] { handle.resume(); });
       };
       pool.submit(*this, lane);

@@ -27,10 +27,11 @@ static size_t heap_bytes() {
   return heap.uordblks + heap.hblkhd;
 }
 
-// Accounts for fragmentation: a free block can be reused only by its own thread, and only for allocations that fit. So
-// completely free pages are returned to the kernel, and any remainder above `slack_bytes` counts as used.
+// The heap usage including fragmentation, which matters because a free block can be reused only by its own thread, and
+// only for allocations that fit. Completely free pages are first returned to the kernel; the free memory that stays
+// resident beyond `slack_bytes` counts as used.
 static size_t used_bytes(size_t resident, size_t slack_bytes) {
-  const size_t heap = heap_bytes();  // 0 with another allocator
+  const size_t heap = heap_bytes();  // 0 if the allocator is not glibc's
   if (heap == 0 || resident == SIZE_MAX || resident < heap + slack_bytes / 2) return heap;
   malloc_trim(0);
   const size_t trimmed = std::min(resident, resident_bytes());
@@ -54,7 +55,7 @@ AlarmLevel MemoryAlarm::level() {
   const size_t resident = resident_bytes();
   AlarmLevel level = level_of(resident);
   if (level != AlarmLevel::none) {
-    // Spend at most 5% of one thread's time measuring, unless the process is growing quickly.
+    // Spend at most 5% of one thread's time measuring the heap, unless the resident size is growing quickly.
     const bool has_grown = resident - std::min(resident, measured_at_resident_bytes_) > thresholds_bytes_[0] / 32;
     if (start_us < next_measurement_us_ && !has_grown) return level_;
     level = std::min(level, level_of(used_bytes(resident, thresholds_bytes_[0] / 4)));

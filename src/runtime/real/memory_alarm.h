@@ -17,7 +17,8 @@ class MemoryAlarm {
  public:
   explicit MemoryAlarm(const std::array<size_t, 3>& thresholds_bytes) : thresholds_bytes_(thresholds_bytes) {}
 
-  // Applies hysteresis: a level clears only once usage is 1/32 below its threshold. Logs each change.
+  // Returns the current alarm level, and logs each change. Applies hysteresis: a level clears only once heap usage is
+  // 1/32 below the level's threshold.
   [[nodiscard]] AlarmLevel level();
 
  private:

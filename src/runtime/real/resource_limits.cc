@@ -12,7 +12,7 @@
 namespace moldau::runtime {
 namespace {
 
-// "max" and -1 mean no limit.
+// Lowers `limits` to the limits of one cgroup. In the cgroup's files, "max" and -1 mean no limit.
 void apply_cgroup(const std::filesystem::path& group, ResourceLimits& limits) {
   for (const char* file : {"memory.max", "memory.high", "memory.limit_in_bytes"})
     if (int64_t bytes = 0; std::ifstream(group / file) >> bytes && bytes > 0)

@@ -10,7 +10,7 @@ namespace moldau::runtime {
 
 struct ResourceLimits {
   size_t memory_bytes = SIZE_MAX;
-  size_t cpus = SIZE_MAX;  // a quota is rounded up
+  size_t cpus = SIZE_MAX;  // a fractional CPU quota is rounded up
 };
 
 [[nodiscard]] ResourceLimits read_resource_limits();

@@ -8,7 +8,8 @@
 
 namespace moldau::runtime::real {
 
-// Merging reduces the combined load, so the gap between these two thresholds prevents oscillation.
+// The gap between the merge and overload thresholds keeps shards from migrating back and forth. Merging also tends to
+// reduce the combined load, because it saves wakeups.
 static constexpr double max_merged_load = 0.6;
 static constexpr double overload_threshold = 0.85;
 static constexpr int64_t merge_interval_us = 500'000;
@@ -19,7 +20,7 @@ std::vector<size_t> merge_threads(std::span<const size_t> threads, std::span<con
   std::vector<double> totals(loads.begin(), loads.end());
   std::vector<size_t> active;
   for (size_t thread = 0; thread < threads.size(); ++thread) {
-    if (threads[thread] != thread) continue;  // parked
+    if (threads[thread] != thread) continue;  // this thread is parked
     const auto host =
         std::ranges::find_if(active, [&](size_t candidate) { return totals[candidate] + loads[thread] <= max_load; });
     if (host == active.end()) {

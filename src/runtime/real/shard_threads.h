@@ -2,7 +2,7 @@
 //
 // Every shard has a thread, but waking a thread costs more than serving a small request. Lightly loaded shards
 // therefore share one thread while the other threads are parked. An overloaded thread immediately returns all attached
-// shards to their own threads. Shards migrate only between turns. See docs/internals/shards.md.
+// shards to their own threads. Shards migrate only between event loop iterations. See docs/internals/shards.md.
 #pragma once
 
 #include <atomic>

@@ -43,7 +43,7 @@ task<void> alternate_load(Environment& environment) {
     bool is_busy = true;
     Scope load;
     load.spawn(keep_shard_busy(is_busy));
-    co_await await_thread_count(environment, 2);  // the idle shards were evicted and have merged again
+    co_await await_thread_count(environment, 2);  // the idle shards left the busy thread and now share another
     is_busy = false;
     co_await load.join();
   }

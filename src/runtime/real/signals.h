@@ -9,12 +9,12 @@
 
 namespace moldau::runtime::real {
 
-// Blocks these signals in the calling thread and in all threads that it starts later.
+// Blocks the shutdown signals in the calling thread and in all threads that it starts later.
 void block_stop_signals();
 
 class SignalWatch final : private Pollable {
  public:
-  // From now on, calls `on_signal` on `shard`. All threads must block the signals (block_stop_signals).
+  // From now on, calls `on_signal` on `shard`. All threads must block the signals (block_shutdown_signals).
   SignalWatch(EventShard& shard, std::function<void(int signal)> on_signal);
 
  private:

@@ -97,8 +97,8 @@ ssize_t Socket::receive(MutableByteView buffer) {
       if (errno == EAGAIN) readable_ = peer_closed_;
       return -errno;
     }
-    // A short read has drained the socket, and new data will trigger a new edge. EOF will not, if it arrived together
-    // with this data.
+    // A short read has drained the socket, so wait for the next epoll edge. But if the peer has closed, stay readable:
+    // an EOF that arrived together with this data triggers no further edge.
     if (static_cast<size_t>(n) < buffer.size()) readable_ = peer_closed_;
     return n;
   }
@@ -147,7 +147,8 @@ task<io_result<>> Socket::write_slow(Cursor cursor, Step step) {
     } else if (step == Step::full) {
       if (!writable_) co_await wait(writer_);
     } else if (step == Step::cold) {
-      // Only this connection waits for the disk; then it sends the range from the page cache.
+      // The range is not in the page cache. Prefetch it on an I/O thread, so that only this connection waits for the
+      // disk, not the whole shard.
       const OutputPart& part = cursor.parts[cursor.part];
       const uint64_t size = std::min(part.file_size_bytes - cursor.offset, max_sendfile_bytes);
       co_await disk_file(part).prefetch(part.file_position + cursor.offset, size);
@@ -174,7 +175,7 @@ Socket::Step Socket::send_some(Cursor& cursor) {
   return is_range(part) && part.file_size_bytes >= min_sendfile_bytes ? send_range(cursor) : send_gathered(cursor);
 }
 
-// Sends bytes and small file ranges, from the cursor up to the next large range, in one call.
+// Sends in-memory parts and small file ranges, from the cursor up to the next large file range, in one system call.
 Socket::Step Socket::send_gathered(Cursor& cursor) {
   [[clang::uninitialized]] iovec vectors[vectors_per_send];
   size_t count = 0;

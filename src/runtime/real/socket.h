@@ -10,7 +10,8 @@ namespace moldau::runtime::real {
 
 class Socket final : public Connection, private Pollable {
  public:
-  // Takes a connected, non-blocking descriptor. Returns null and sets errno if the shard cannot watch it.
+  // Takes ownership of a connected, non-blocking descriptor. Returns null and sets errno if the descriptor cannot be
+  // added to the shard's epoll set.
   static std::unique_ptr<Socket> adopt(EventShard& shard, Descriptor descriptor, Address peer);
   ~Socket() override;
 
@@ -21,13 +22,13 @@ class Socket final : public Connection, private Pollable {
   [[nodiscard]] const Address& local() const override { return local_; }
 
  private:
-  // The progress of a write. No file bytes are kept between its steps: after a short send they are read again.
+  // The progress of a write. File data is not buffered between send calls: after a short send, the unsent data is read
+  // from the file again.
   struct Cursor {
     std::span<const OutputPart> parts;
     size_t part = 0;
-    uint64_t offset = 0;  // within the part
-    bool may_block =
-        false;  // the bytes at the cursor were just read into the page cache: send them even if that blocks
+    uint64_t offset = 0;     // within the part
+    bool may_block = false;  // the data at the cursor was just prefetched: send it even if that blocks on disk I/O
     [[nodiscard]] bool done() const { return part == parts.size(); }
     void skip_empty();
     void advance(uint64_t sent_bytes);

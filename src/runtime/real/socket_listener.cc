@@ -15,10 +15,11 @@ namespace {
 
 // How long to stop accepting when the process has run out of file descriptors.
 constexpr int64_t accept_backoff_us = 100'000;
-// Connections accepted per turn, so that a burst does not occupy the shard.
+// The maximum number of connections accepted per event loop iteration, so that a burst does not monopolize the shard.
 constexpr int max_accepts_per_turn = 64;
 
-// Shared with all shards: the listener may be closed while connections are still being dispatched to them.
+// Shared with all shards, because the listener may be closed while accepted connections are still being dispatched to
+// those shards.
 struct SharedListenerState {
   Network::Serve serve;
   std::atomic<bool> closed{false};
@@ -54,7 +55,7 @@ class SocketListener final : public Listener, private Pollable {
   }
 
  private:
-  // Uses a timer rather than a posted job, because close() can cancel it.
+  // Accepts from a timer rather than a posted job, because close() can cancel a timer.
   void on_events(uint32_t) override { schedule_accept(0); }
 
   void schedule_accept(int64_t wait_us) {

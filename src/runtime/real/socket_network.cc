@@ -17,7 +17,7 @@ class ConnectWaiter final : private Pollable {
   explicit ConnectWaiter(EventShard& shard) : shard_(shard) {}
   [[nodiscard]] bool watch(int descriptor) { return shard_.watch(descriptor, EPOLLOUT, *this); }
 
-  // Yields false if the deadline passed first.
+  // Awaiting the result returns false if the deadline passed before the connect finished.
   auto done(int64_t deadline_us) {
     struct Awaiter {
       ConnectWaiter& self;

@@ -399,7 +399,8 @@ TEST(SocketNetwork, echoes_concurrently_across_four_shards) {
   });
 }
 
-// Returns the highest open descriptor, including the one that this function itself opens (the lowest free one).
+// Returns the highest open file descriptor. This includes the descriptor that the directory listing itself uses, which
+// has the lowest free number.
 int highest_descriptor() {
   int highest = -1;
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd"))
@@ -412,7 +413,8 @@ TEST(SocketNetwork, new_connections_wait_while_no_descriptor_is_free) {
     TestListener accepted(environment);
     rlimit before{};
     getrlimit(RLIMIT_NOFILE, &before);
-    // The client's socket takes the last free descriptor. No lower number may be free either.
+    // Fill all gaps in the descriptor table and lower the limit, so that the client's socket takes the last free
+    // descriptor.
     std::vector<Descriptor> fillers;
     do fillers.emplace_back(open("/dev/null", O_RDONLY));
     while (fillers.back().get() + 1 < highest_descriptor());

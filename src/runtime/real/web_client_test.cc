@@ -24,7 +24,7 @@ struct FakeWebServer {
     request = as_text(ByteView(buffer).first(*size));
     const OutputPart parts[] = {{.bytes = as_bytes(response)}};
     (void)co_await connection->write(parts);
-    if (response.empty()) (void)co_await connection->read(buffer);  // until the client gives up
+    if (response.empty()) (void)co_await connection->read(buffer);  // hang until the client disconnects
   }
   [[nodiscard]] std::string url() const { return "http://" + listener->address().to_string() + "/keys"; }
   task<void> stop() {

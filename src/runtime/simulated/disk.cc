@@ -274,7 +274,8 @@ InFlightSync& Disk::begin_sync(Inode& file) {
   return sync;
 }
 
-// A sync also waits for the writeback of earlier in-flight syncs, which become no-ops if they complete later.
+// Completing a sync also persists the data of earlier in-flight syncs. Those syncs then have no effect when they
+// complete.
 void Disk::end_sync(Inode& file, InFlightSync& sync) {
   for (InFlightSync& in_flight : file.syncs) {
     if (in_flight.min_size_bytes < file.durable.size()) file.durable.resize(in_flight.min_size_bytes);
@@ -289,7 +290,8 @@ void Disk::end_sync(Inode& file, InFlightSync& sync) {
 }
 
 void Disk::fail_sync(Inode& file, InFlightSync& sync) {
-  // The size is journaled metadata, so it persists. The pages do not, and they are no longer marked dirty.
+  // The file size is journaled metadata, so it becomes durable. The data pages do not, yet they are no longer marked
+  // dirty.
   if (sync.min_size_bytes < file.durable.size()) file.durable.resize(sync.min_size_bytes);
   if (sync.size_bytes > file.durable.size()) file.durable.resize(sync.size_bytes);
   file.syncs.remove_if([&](const InFlightSync& in_flight) { return &in_flight == &sync; });
@@ -301,7 +303,8 @@ void Disk::crash(Random& random) {
   collect(root_, visited, inodes);
   for (Inode* inode : inodes)
     if (!inode->is_directory) crash_file(*inode, random);
-  // top-down: a directory only loses its own entries, so queued directories stay linked.
+  // Process directories top-down. A directory loses only its own entries, so the directories already queued stay
+  // reachable.
   std::vector<InodePtr> directories{root_};
   for (size_t i = 0; i < directories.size(); ++i) {
     crash_directory(*directories[i], random);

@@ -1,12 +1,12 @@
-// A simulated disk and page cache that model the effects of a power loss. Plain state without time or tasks
-// (SimulatedFiles adds those).
+// A simulated disk and page cache that model the effects of a power loss. Disk is synchronous state only;
+// SimulatedFiles adds latency and the asynchronous interface.
 //
-// Each file has cached contents, which programs see, and durable contents; a sync flushes the difference. A crash
-// preserves synced data, an arbitrary subset of the unsynced 512-byte sectors, and any intermediate file size. An
-// unsynced truncation may be rolled back, along with all later changes. Any prefix of a directory's unsynced changes
-// may survive; a rename within a directory is one change, and a rename across directories is two. A failed sync marks
-// its pages clean: they stay readable until the next crash, but no later sync writes them (as on Linux; see Rebello et
-// al., "Can applications recover from fsync failures?", 2020).
+// Each file has cached contents, which programs see, and durable contents; a sync flushes the difference. After a power
+// loss, a file has its synced data, an arbitrary subset of its unsynced 512-byte sectors, and any size between the
+// synced and the cached size. An unsynced truncation may be rolled back, along with all later changes. Any prefix of a
+// directory's unsynced changes may survive; a rename within a directory is one change, and a rename across directories
+// is two. A failed sync marks the dirty pages clean: they stay readable until the next power loss, but no later sync
+// writes them (as on Linux; see Rebello et al., "Can applications recover from fsync failures?", 2020).
 //
 // Owned by a Node and preserved across its crashes. The paths `a/b` and `/a/b` are equivalent.
 #pragma once
@@ -39,17 +39,18 @@ struct Inode {
   int64_t changed_ms = 0;
 
   // Files only:
-  Bytes cached;                 // contents visible to reads
-  Bytes durable;                // contents on stable storage
-  SectorSet dirty;              // sectors of `cached` that may differ from `durable`
-  uint64_t min_size_bytes = 0;  // since the last sync started; below durable.size() if a truncation is pending
+  Bytes cached;     // contents visible to reads
+  Bytes durable;    // contents on stable storage
+  SectorSet dirty;  // sectors of `cached` that may differ from `durable`
+  // The smallest file size since the last sync started. Below durable.size() if a truncation is not yet durable.
+  uint64_t min_size_bytes = 0;
   std::list<InFlightSync> syncs;
 
   // Directories only:
   using Entries = std::map<std::string, std::shared_ptr<Inode>>;
   struct Change {
-    std::string removed;  // empty: none
-    std::string added;    // empty: none
+    std::string removed;  // name of the removed entry; empty if none
+    std::string added;    // name of the added entry; empty if none
     std::shared_ptr<Inode> inode;
   };
   Entries entries;
@@ -78,7 +79,8 @@ class Disk {
   int write(Inode& file, uint64_t position, ByteView bytes, int64_t now_ms);
   int truncate(Inode& file, uint64_t size_bytes, int64_t now_ms);
 
-  // A sync begins and later completes or fails; `sync` begins and completes one in a single step.
+  // A sync starts with begin_sync() and finishes with end_sync() or fail_sync(). sync() performs a successful sync in a
+  // single step.
   [[nodiscard]] static InFlightSync& begin_sync(Inode& file);
   static void end_sync(Inode& file, InFlightSync& sync);
   static void fail_sync(Inode& file, InFlightSync& sync);

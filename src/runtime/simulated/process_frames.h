@@ -1,9 +1,10 @@
 // ProcessFrames: the coroutine frames of one simulated process, for the leak checker.
 //
-// A killed process is never destroyed, and many of its frames are reachable only through each other: a coroutine
-// waiting on a connection is referenced only by that connection. The process's environment holds this list and stays in
-// the graveyard, so the frames of a killed process count as reachable. A process that exits normally destroys its list,
-// so its leaks are still detected. Builds without AddressSanitizer keep no list.
+// The objects of a killed process are never destroyed, and many of its coroutine frames are reachable only through each
+// other: a coroutine waiting on a connection is referenced only by that connection. The process's environment holds
+// this list of frames and is retained forever after a kill, so the leak checker considers the frames reachable. A
+// process that exits normally destroys its list, so its leaks are still detected. Builds without AddressSanitizer keep
+// no list.
 #pragma once
 
 #include "runtime/frame_memory.h"

@@ -22,8 +22,8 @@ class SectorSet {
   [[nodiscard]] bool empty() const { return ranges_.empty(); }
   void clear() { ranges_.clear(); }
 
-  // Calls f(position, size), in bytes, for each sector (or each range) that begins below `file_size`. The last one may
-  // be short.
+  // Calls f(position, size), in bytes, for each sector (or each range) that begins below `file_size`. The last sector
+  // or range is clipped to `file_size`.
   template <class F>
   void for_each_sector(uint64_t file_size, F f) const {
     for (const auto& [first, end] : ranges_)

@@ -1,5 +1,5 @@
-// The Environment of one simulated process: the shards, files and network of its node. World::boot creates one per
-// boot.
+// The Environment of one simulated process: the shards, files and network of its node. World::boot creates a new
+// environment for each process start.
 #pragma once
 
 #include <memory>
@@ -26,7 +26,7 @@ class SimulatedShard final : public Shard {
   void cancel(TimerId timer) override { timers_.cancel(timer); }
 
   [[nodiscard]] bool has_ready() const { return !ready_.empty(); }
-  // INT64_MAX if there is no timer.
+  // The earliest timer deadline, or INT64_MAX if there is no timer.
   [[nodiscard]] int64_t next_deadline_us() const { return timers_.next_deadline_us(); }
   // Runs due timers and ready work.
   void run_turn();
@@ -60,7 +60,8 @@ class SimulatedEnvironment final : public Environment {
   [[nodiscard]] size_t memory_limit_bytes() const override { return node_.memory_limit_bytes; }
   [[nodiscard]] AlarmLevel memory_alarm() override { return node_.memory_alarm; }
   [[nodiscard]] uint64_t random() override { return random_.next(); }
-  // Runs `work` immediately: no code on this shard could tell the difference.
+  // Runs `work` inline. This is equivalent to a worker thread, because no other task may access the data that `work`
+  // uses.
   task<void> run_off_shard(Job work) override;
   task<result<WebResponse, std::string>> fetch(WebRequest request) override;
 

@@ -177,8 +177,8 @@ io_result<> SimulatedFile::write_now(uint64_t position, std::span<const ByteView
 task<io_result<>> SimulatedFile::write_at(uint64_t position, std::span<const ByteView> parts) {
   const int64_t delay_us = choose_delay(environment_);
   if (delay_us == 0) return ready(write_now(position, parts));
-  // The bytes reach the page cache at the start of the operation, at its end, or partly at each. A crash in between
-  // exposes the difference.
+  // The data reaches the page cache when the write starts, when it completes, or partly at each point. A crash during
+  // the write can therefore leave all, none or a prefix of the data.
   Random& random = environment_.world().random();
   if (random.chance(0.4)) return complete_later(write_now(position, parts), delay_us);
   if (random.chance(0.3)) write_prefix_now(position, parts);
@@ -230,8 +230,8 @@ task<io_result<>> SimulatedFile::sync() {
   co_return errno_to_result(fails ? EIO : 0, "fsync", path_);
 }
 
-// Also syncs directories. It persists their state at completion, which includes all changes made before the sync
-// started.
+// Syncs all files and directories. Directories are persisted in the state that they have when the sync completes, which
+// includes all changes made before it started.
 task<io_result<>> SimulatedFile::sync_file_system() {
   Disk& disk = environment_.node().disk;
   std::vector<std::pair<InodePtr, InFlightSync*>> in_flight;

@@ -202,7 +202,8 @@ void Wire::on_process_exit(uint64_t incarnation) {
       ++it;
     }
   }
-  // The peers notice immediately, or after some seconds: a machine without power sends no reset.
+  // Peers notice the exit either immediately or after a few seconds, because a machine without power sends no TCP
+  // reset.
   const bool silent = world_.random().chance(0.3);
   for (auto it = links_.begin(); it != links_.end();) {
     const LinkPtr link = it->second;

@@ -1,8 +1,8 @@
-// Wire: the network between a world's nodes: listeners, connections, and the delivery of their bytes.
+// Wire: the simulated network between a world's nodes, including listeners, connections and data delivery.
 //
-// Like TCP, a connection delivers its bytes in order or not at all; different connections may overtake each other.
-// Bytes travel in segments, each with a delay. A blocked direction holds its segments until it is unblocked. A
-// connection that breaks delivers some prefix of the segments in flight, then both sides get ECONNRESET.
+// As in TCP, a connection delivers its bytes in order or not at all, but there is no ordering across connections. Bytes
+// travel in segments, each with a delay. While traffic from one host to another is blocked, its segments are held back.
+// A connection that breaks delivers some prefix of the segments in flight, and then both sides get ECONNRESET.
 #pragma once
 
 #include <array>
@@ -24,17 +24,18 @@ namespace moldau::runtime::simulated {
 class World;
 class SimulatedShard;
 
-// May be changed at any time. Probabilities are per segment, read or connect.
+// Network latency and fault injection settings; may be changed at any time. Probabilities are per segment, read or
+// connection attempt.
 struct NetworkFaults {
   int64_t min_latency_us = 20;
   int64_t max_latency_us = 500;
   double slow = 0.005;  // a segment is lost and retransmitted
   int64_t max_slow_us = 300'000;
   double short_read = 0.3;             // a read returns fewer bytes than have arrived
-  double reset = 0;                    // a segment breaks its connection
+  double reset = 0;                    // sending a segment resets its connection
   double refuse = 0;                   // a connect is refused although there is a listener
   double powered_off = 0.5;            // a stopped node is powered off, so a connect times out instead of being refused
-  uint64_t window_bytes = 128 * 1024;  // bytes in flight or unread, per direction
+  uint64_t window_bytes = 128 * 1024;  // limit on bytes in flight or unread, per direction
 };
 
 // One side of a connection, with the data that the other side has sent to it.
@@ -43,8 +44,8 @@ struct Side {
   Address peer;
   uint64_t incarnation = 0;
   SimulatedShard* shard = nullptr;
-  bool closed = false;  // by its owner, or because the owner's process ended
-  int error = 0;        // an error has arrived: every operation fails with it
+  bool closed = false;  // closed by its owner, or because the owner's process ended
+  int error = 0;        // if non-zero, the errno with which every operation fails
   bool eof = false;     // EOF has arrived from the peer
   Bytes received;
   size_t read_position = 0;  // bytes of `received` already read
@@ -75,7 +76,7 @@ struct ListenerState {
   Admission* admission = nullptr;
   struct PendingConnection {
     std::unique_ptr<Connection> connection;
-    Shard* shard;  // its destination
+    Shard* shard;  // the shard that will serve the connection
   };
   std::deque<PendingConnection> backlog;  // connected, but not yet accepted
   size_t next_shard = 0;
@@ -87,12 +88,12 @@ class Wire {
   explicit Wire(World& world) : world_(world) {}
 
   NetworkFaults faults;
-  // Overrides the latency and reset probability for traffic from one host to another, until it is healed.
+  // Overrides the latency and reset probability for traffic from one host to another, until heal() is called.
   void set_faults(const std::string& from, const std::string& to, const NetworkFaults& overrides) {
     fault_overrides_.insert_or_assign({from, to}, overrides);
   }
 
-  // Blocks all traffic from one host to another, until it is healed.
+  // Blocks all traffic from one host to another, until heal() is called.
   void block(const std::string& from, const std::string& to) { blocked_.insert({from, to}); }
   void block_both(const std::string& a, const std::string& b) {
     block(a, b);
@@ -119,7 +120,7 @@ class Wire {
   int break_connections(const std::string& host);
   [[nodiscard]] size_t connections() const { return links_.size(); }
 
-  // For SimulatedNetwork and SimulatedConnection.
+  // The following methods are for SimulatedNetwork and SimulatedConnection only.
   int listen(std::shared_ptr<ListenerState> listener);
   void unlisten(ListenerState& listener);
   [[nodiscard]] std::shared_ptr<ListenerState> listener_at(const Address& address) const;

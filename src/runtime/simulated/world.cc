@@ -140,7 +140,8 @@ bool World::run_one_shard() {
   current_node_ = &environment->node();
   shard->run_turn();
   current_node_ = nullptr;
-  now_us_ += random_.between(1, 8);  // the duration of a turn; without it, code that yields in a loop would stop time
+  // Each iteration takes some simulated time. Otherwise time would never advance while code yields in a loop.
+  now_us_ += random_.between(1, 8);
   if (environment->has_ended()) {
     trace("end", environment->node().host);
     environment->node().environment_ended();

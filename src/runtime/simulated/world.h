@@ -1,14 +1,14 @@
-// World: several nodes with their shards, disks, clocks and network, simulated in one thread, on virtual time, from one
-// seed.
+// World: a deterministic simulation of several nodes with their shards, disks, clocks and network. It runs in one
+// thread, uses virtual time, and derives all randomness from one seed.
 //
 // The test owns the world: it adds nodes, boots a main task on each, and runs the world until a condition holds or some
 // time has passed. The seed determines everything: which shard runs next, how long each file operation and network
-// segment takes, whether an operation completes immediately, and which unsynced data a crash leaves. Each event updates
-// a running hash, so two runs from one seed have the same hash at every step.
+// segment takes, whether an operation completes immediately, and which unsynced data survives a crash. Each event
+// updates a running hash, so two runs with the same seed have the same hash at every step.
 //
-// A crash stops a node between two turns. None of its code runs again, not even destructors, just as in a power loss.
-// Its environment, with all its frames and objects, moves to a graveyard that is never freed. A program that crashes
-// many nodes should therefore run each world in a separate process.
+// A crash stops a node between two event loop iterations. None of the process's code runs again, not even destructors,
+// just as in a power loss. The process's environment, with all its coroutine frames and objects, is deliberately never
+// freed. A program that crashes many nodes should therefore run each simulation in a separate OS process.
 #pragma once
 
 #include <functional>
@@ -30,35 +30,35 @@ class SimulatedEnvironment;
 
 // The behavior of a node's disk; may be changed at any time. Probabilities are per operation.
 struct DiskFaults {
-  double deferred = 0.5;  // the operation completes in a later turn
+  double deferred = 0.5;  // the operation completes asynchronously instead of inline
   int64_t max_latency_us = 1000;
   double slow = 0.002;
   int64_t max_slow_us = 200'000;
   int64_t sync_us = 0;         // additional latency of each file sync
-  double no_descriptor = 0;    // EMFILE from opening a file or syncing a directory, which then has no effect
-  double read_error = 0;       // EIO
-  double write_error = 0;      // EIO, after writing some of the bytes
+  double no_descriptor = 0;    // opening a file or syncing a directory fails with EMFILE
+  double read_error = 0;       // a read fails with EIO
+  double write_error = 0;      // a write fails with EIO after writing some of its bytes
   double early_writeback = 0;  // the kernel writes the file back right after a write, without a sync
-  double sync_error = 0;       // EIO; the dirty data never reaches stable storage
+  double sync_error = 0;       // a sync fails with EIO; the dirty data never reaches stable storage
   int fail_next_syncs = 0;     // number of syncs that will fail, starting now
 };
 
-// A machine: the state that outlives its process.
+// A simulated machine: the state that survives process restarts.
 class Node {
  public:
-  const std::string host;  // its only address
+  const std::string host;  // the machine's only network address
   Disk disk;
   DiskFaults disk_faults;
-  // wall_clock_ms is the world's time plus this; change it to make the clock jump.
+  // The offset of this node's wall clock from simulated time. Change it to make the clock jump.
   int64_t clock_offset_ms = 0;
-  bool is_clock_synchronized = false;  // as the system reports it
+  bool is_clock_synchronized = false;  // returned by Environment::is_clock_synchronized()
   AlarmLevel memory_alarm = AlarmLevel::none;
-  size_t memory_limit_bytes = size_t{16} << 30;  // as the system reports it
-  // Handles all outgoing HTTP requests; if null, they fail.
+  size_t memory_limit_bytes = size_t{16} << 30;  // returned by Environment::memory_limit_bytes()
+  // Handles the node's outgoing HTTP requests. Without a handler, all such requests fail.
   std::function<result<WebResponse, std::string>(const WebRequest&)> web_handler;
 
   [[nodiscard]] bool is_running() const { return environment_ != nullptr; }
-  // Null while it is not running.
+  // The environment of the node's process, or null if no process is running.
   [[nodiscard]] SimulatedEnvironment* environment() const { return environment_; }
   [[nodiscard]] int boots() const { return boots_; }
   // When the machine was powered on, in simulated time. Reset by a power loss.
@@ -84,16 +84,17 @@ class World {
   // Hosts are names or addresses of your choice ("10.0.0.1"); `localhost` and 127.0.0.1 mean the node itself.
   Node& add_node(std::string host, int shards = 1);
 
-  // Starts a process on the node: `main` runs on its shard 0, and the process ends with it.
+  // Starts a process on the node. `main` runs on shard 0, and the process exits when `main` returns.
   using Main = std::function<task<void>(Environment&)>;
   void boot(Node& node, Main main);
-  // Kills the process and cuts the power: closes its connections; random parts of its unsynced data survive.
+  // Simulates a power loss: kills the process and closes its connections. Only a random subset of the unsynced data
+  // survives.
   void crash(Node& node);
   // Kills the process only: the page cache survives.
   void kill(Node& node);
   // Crashes the node if it is running, and replaces its disk with an empty one.
   void replace_disk(Node& node);
-  // Stops the node for this long, like SIGSTOP or a stalled machine. The network continues.
+  // Freezes the node's process for `duration_us`, like SIGSTOP or a stalled machine. The network keeps delivering data.
   void pause(Node& node, int64_t duration_us);
 
   // Executes one event. Returns false if no event will ever follow.
@@ -108,23 +109,23 @@ class World {
   [[nodiscard]] Wire& wire() { return wire_; }
   [[nodiscard]] Random& random() { return random_; }
 
-  // Runs `job` outside every node after `delay_us`: for fault schedules.
+  // Runs `job` after `delay_us`, outside of any node. Used to schedule faults.
   void after(int64_t delay_us, Job job) { schedule(delay_us, 0, std::move(job)); }
 
   [[nodiscard]] uint64_t trace_hash() const { return trace_hash_; }
   [[nodiscard]] uint64_t events() const { return events_; }
-  // Receives each traced event as one line; null: none.
+  // Sets a callback that receives each traced event as one line. Pass null to remove it.
   void set_trace_sink(std::function<void(std::string)> sink) { trace_sink_ = std::move(sink); }
 
-  // For tests that measure the node's work; these make a run depend on more than the seed.
-  std::function<int64_t()> turn_us;          // elapsed time of the current turn; null: zero
+  // Hooks for tests that measure a node's CPU work. Using them can make a run nondeterministic.
+  std::function<int64_t()> turn_us;          // elapsed time of the current event loop iteration; 0 if unset
   std::function<void(Job& work)> off_shard;  // wraps each run_off_shard job; null: runs it directly
-  int64_t off_shard_ms = 0;                  // how long such a job takes
+  int64_t off_shard_ms = 0;                  // simulated duration of each run_off_shard job
 
   // For simulator components: adds an event to the trace.
   void trace(std::string_view event, std::string_view subject, uint64_t a = 0, uint64_t b = 0);
-  // For simulator components: schedules a job for the process with this incarnation (0: none). The job is dropped if
-  // that process has exited.
+  // For simulator components: schedules a job for the process with this incarnation id. The job is dropped if that
+  // process has exited. With incarnation 0, the job always runs.
   void schedule(int64_t delay_us, uint64_t incarnation, Job job);
   // The running environment with this incarnation, or null.
   [[nodiscard]] SimulatedEnvironment* environment_of(uint64_t incarnation) const;
@@ -154,7 +155,7 @@ class World {
   uint64_t events_ = 0;
   const Node* current_node_ = nullptr;
   std::function<void(std::string)> trace_sink_;
-  std::vector<Event> queue_;  // a heap
+  std::vector<Event> queue_;  // a min-heap, ordered by time
   std::vector<std::unique_ptr<Node>> nodes_;
   std::map<uint64_t, std::unique_ptr<SimulatedEnvironment>> running_;  // by incarnation
   Wire wire_;

@@ -211,7 +211,7 @@ TEST(World, a_large_write_waits_for_a_slow_reader) {
     });
     co_await on_accept.wait();
     co_await sleep_ms(2000);
-    EXPECT_FALSE(written);  // the window is smaller than the data
+    EXPECT_FALSE(written);  // the send window is smaller than the data
     received = (co_await read_some(*accepted, 1 << 20)).size();
     accepted.reset();
   });
@@ -262,7 +262,7 @@ TEST(World, network_partition_delays_bytes_until_healed) {
   EXPECT_GT(response_time_us, 20 * second_us);
 }
 
-TEST(World, directions_heal_independently) {
+TEST(World, network_partition_heals_independently_in_each_direction) {
   World world(3);
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
@@ -369,7 +369,7 @@ TEST(World, crash_runs_no_destructors_or_pending_jobs) {
   EXPECT_EQ(destroyed, 1);
 }
 
-TEST(World, files_survive_a_kill_but_unsynced_ones_may_not_survive_a_crash) {
+TEST(World, unsynced_data_survives_a_process_kill_but_may_not_survive_a_power_loss) {
   int lost = 0;
   for (uint64_t seed = 0; seed < 40; ++seed) {
     World world(seed);
