@@ -61,7 +61,7 @@ AsyncResult<> Backlog::read_chunk(OffsetSet::Cursor& cursor) {
     if (lanes_.can_hold(run.offsets))
       lanes_.add(run);
     else
-      mark_undeliverable(run.offsets, "it is more than 2^44 offsets after the log start offset");
+      mark_undeliverable(run.offsets, "the record is more than 2^44 offsets past the log start offset");
   for (const auto& [producer, offsets] : chunk.undecided) undecided_[producer].add(offsets);
   if (!chunk.corrupt.empty())
     mark_undeliverable(chunk.corrupt, "the log is corrupt, and no in-sync replica can repair it");
@@ -110,7 +110,7 @@ AsyncResult<Backlog::Batches> Backlog::take_due(int64_t max_count) {
   journal_.add_done(records.expired());
   OffsetSet copied = records.expired();
   for (const delivery::DueBatch& batch : batches->all) copied.add(batch.offsets);
-  requeue(offsets.without(copied));  // corrupted since they were first read
+  requeue(offsets.without(copied));  // these records became unreadable after they were first read
   co_return batches;
 }
 
@@ -128,7 +128,7 @@ int64_t Backlog::cancel(OffsetRange offsets) {
   const int64_t before = count();
   lanes_.erase(offsets);
   for (auto& [producer, open] : undecided_) open = open.without(cancelled);
-  retry_undeliverable();  // recomputes first_reason, whose record may have been canceled
+  retry_undeliverable();  // recomputes first_reason, which may describe a canceled record
   unread_ = unread_.without(cancelled);
   journal_.add_done(cancelled);
   return before - count();

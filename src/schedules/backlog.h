@@ -1,8 +1,9 @@
-// Backlog: the records of a schedule partition that are not done yet. Only these records are read from the log.
+// Backlog: the records of a schedule partition that are not yet done (delivered, expired, canceled or aborted). Only
+// these records are read from the log.
 //
-// Each offset below end_offset_ is in exactly one state: done, waiting in a priority lane, in an open transaction,
-// undeliverable, queued to be read again, or taken by the caller. Owned by a Schedule; only one operation runs at a
-// time.
+// Each offset below end_offset_ is in exactly one state: done, pending in a priority lane, in an open transaction,
+// undeliverable, queued to be read again, or taken by the caller for delivery. Owned by a Schedule; only one operation
+// runs at a time.
 #pragma once
 
 #include <map>
@@ -14,7 +15,8 @@ namespace moldau::schedules {
 
 class Backlog {
  public:
-  // The journal must be loaded. The records of its intent count as taken.
+  // The journal must be loaded. The offsets in the journal's intent record (the batch being delivered) count as taken
+  // by the caller.
   Backlog(Context& context, Source& source, Journal& journal, const delivery::DeliveryOptions& options);
   ~Backlog() { context_.waiting_bytes -= reported_bytes_; }
 
@@ -23,13 +25,13 @@ class Backlog {
   [[nodiscard]] AsyncResult<> catch_up();
   // Whether catch_up() has succeeded at least once.
   [[nodiscard]] bool is_loaded() const { return caught_up_ms_ >= 0; }
-  // Considers only records that were due when catch_up() started, because records with earlier due times may have been
-  // committed since.
+  // Whether a record is due. Considers only records that were due when catch_up() started, because records with earlier
+  // due times may have been committed since.
   [[nodiscard]] bool has_due() const { return lanes_.next_due_ms().value_or(INT64_MAX) <= caught_up_ms_; }
 
   struct Batches {
     std::vector<delivery::DueBatch> all;
-    int64_t expired = 0;  // already marked as done
+    int64_t expired = 0;  // number of expired records, which are already marked as done
     TransferBudget::Charge charge;
   };
   // Takes up to `max_count` due records. The caller must mark each one as done or undeliverable, or requeue it.
@@ -41,12 +43,13 @@ class Backlog {
     undeliverable_.add(offsets, reason);
   }
   void retry_undeliverable() { requeue(std::exchange(undeliverable_, {}).offsets); }
-  // Marks the records in this range as done, except for those in the intent. Returns the number of canceled records.
+  // Marks the records in this range as done, except for those in the batch being delivered. Returns the number of
+  // canceled records.
   int64_t cancel(delivery::OffsetRange offsets);
 
   [[nodiscard]] const delivery::WaitingRecords& lanes() const { return lanes_; }
   [[nodiscard]] const delivery::Undeliverable& undeliverable() const { return undeliverable_; }
-  // Excludes records taken by the caller.
+  // The number of records in the backlog, excluding records taken by the caller.
   [[nodiscard]] int64_t count() const;
   [[nodiscard]] int64_t count_due() const { return lanes_.count_due(source_.now_ms()) + building_count_; }
 

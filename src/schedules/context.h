@@ -13,7 +13,7 @@
 namespace moldau::schedules {
 
 struct Failure {
-  std::string message;  // for operators
+  std::string message;  // shown to operators
   protocol::ErrorCode code = protocol::ErrorCode::none;
   bool is_in_doubt = false;  // appends only: the batch may have been written, or may still be
 };
@@ -37,7 +37,7 @@ class TransferBudget {
     size_t bytes_;
   };
 
-  // The caller must not hold a charge while waiting, or it could deadlock.
+  // Waits until usage is below the limit. The caller must not hold a reservation while waiting, or it could deadlock.
   [[nodiscard]] runtime::task<void> wait_for_capacity() {
     while (used_bytes_ >= 8 << 20) co_await released_.wait();
   }
@@ -53,7 +53,7 @@ struct Context {
   coordinators::GroupCoordinators& groups;
   coordinators::ShareCoordinators& shares;
   const coordinators::CreateTopic& create_topic;
-  std::atomic<size_t>& waiting_bytes;  // total across all schedules on the node
+  std::atomic<size_t>& waiting_bytes;  // memory used to track pending records, across the whole node
   runtime::Mutex read_mutex{};         // held while decompressed records are in memory
   TransferBudget transfers{};
   bool is_creating_journal = false;

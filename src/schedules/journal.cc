@@ -18,7 +18,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr int64_t claim_part = 0;  // only ever has tombstones
+// Part 0 holds no state. A leader writes a tombstone for this part to fence previous leaders.
+constexpr int64_t claim_part = 0;
 constexpr size_t max_head_bytes = 256;
 constexpr size_t max_part_bytes = 256 << 10;
 constexpr size_t max_part_ranges = max_part_bytes / 18;
@@ -71,7 +72,7 @@ AsyncResult<> Journal::connect() {
   co_return result<void, Failure>();
 }
 
-// Piggybacks tombstones for obsolete parts.
+// Builds a batch with one journal entry, followed by tombstones for obsolete parts.
 Bytes Journal::make_batch(int64_t part, std::optional<ByteView> value) {
   protocol::BatchBuilder batch({});
   const int64_t now_ms = context_.shard.replicas.wall_clock_ms();
@@ -86,8 +87,8 @@ Bytes Journal::make_batch(int64_t part, std::optional<ByteView> value) {
 // dropped as a duplicate. So the failed batch is retried first.
 AsyncResult<int64_t> Journal::append(Bytes batch) {
   while (true) {
-    // The producer epoch alone is not a sufficient fence, because the journal partition expires the state of idle
-    // producers.
+    // Confirm leadership too. The producer epoch alone does not fence a stale leader, because the journal partition
+    // expires the state of idle producers.
     if (!source_.may_lead()) co_return fail(Failure{"this broker cannot confirm that it is still the leader"});
     const bool is_retry = !unconfirmed_.empty();
     if (!is_retry) unconfirmed_.swap(batch);
@@ -114,8 +115,8 @@ void Journal::begin_part() {
   ++head_part_;
 }
 
-// Writes the entire done set to new parts. The snapshot takes effect atomically when the last part is written with
-// first_part set; until then, readers ignore it.
+// Writes the entire set of done offsets to new parts. The snapshot takes effect atomically when the last part is
+// written with first_part set; until then, readers ignore the new parts.
 AsyncResult<> Journal::write_snapshot() {
   const int64_t first_part = head_part_ + 1;
   int64_t part = first_part;
@@ -143,7 +144,7 @@ AsyncResult<> Journal::write_snapshot() {
 }
 
 AsyncResult<> Journal::commit() {
-  // Cancellations are recorded only in the journal, so rewrite it if it was deleted.
+  // Cancellations are recorded only in the journal, so rewrite the journal if its topic was deleted.
   if (client_ && context_.shard.image->find_topic(client_->topic_id()) == nullptr) {
     log_warning("{}: {} was deleted; recreating it and writing a snapshot", source_.name(), client_->name());
     client_.reset();
@@ -161,7 +162,7 @@ AsyncResult<> Journal::commit() {
 
 // --- reading ---
 
-// Garbage-collects the entries of deleted topics, which have no leader left to do so.
+// Queues a tombstone for a journal entry of a deleted schedule topic, which has no leader left to clean up its entries.
 void Journal::track_orphaned_entry(const JournalKey& key, const protocol::Record& record) {
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(key.topic_id) != nullptr) return;
@@ -172,8 +173,8 @@ void Journal::track_orphaned_entry(const JournalKey& key, const protocol::Record
     obsolete_.insert(key);
 }
 
-// Appends a claim record and reads the journal up to it. The claim carries our producer epoch and so fences previous
-// leaders; without it, they could still append entries after we have finished reading.
+// Appends a claim record and reads the journal up to that record. The claim carries our producer epoch and so fences
+// previous leaders, which could otherwise append entries after we have finished reading.
 AsyncResult<> Journal::read(EntryCallback on_entry) {
   MOLDAU_CO_CHECK(co_await connect());
   MOLDAU_CO_TRY(const int64_t end, co_await (MOLDAU_MUTANT("former-schedule-leader-not-fenced")
@@ -231,7 +232,8 @@ AsyncResult<> Journal::load() {
     if (part < head_part) earlier_count += static_cast<uint64_t>(entry.done.count());
   }
   head_.target = std::move(head.target);
-  // If the newest entry of a part is corrupt, we read an older one instead. The offset count detects this.
+  // If the newest entry of a part is corrupt, we have read an older entry instead. Detect this by comparing the number
+  // of offsets read with the number recorded in the newest part.
   const bool is_complete =
       earlier_count == head.earlier_count && (head_part == claim_part || parts.contains(head_part));
   if (!is_complete && !MOLDAU_MUTANT("missing-journal-part-unnoticed")) {

@@ -1,5 +1,6 @@
-// Journal: the delivery progress of one schedule partition, persisted in __moldau_schedule_state. See
-// docs/internals/schedules.md.
+// Journal: the delivery progress of one schedule partition, persisted in __moldau_schedule_state. The progress is split
+// into numbered parts, each with its own record key. Before a batch is sent to the target topic, an intent record lists
+// the batch's offsets. See docs/internals/schedules.md.
 //
 // Owned by a Schedule, for one leader epoch. Only one operation runs at a time; each may be retried after a failure.
 #pragma once
@@ -27,12 +28,13 @@ class Journal {
   [[nodiscard]] delivery::TargetProgress& mutable_target();
 
   [[nodiscard]] bool has_changes() const { return has_changes_; }
-  // Returns once all changes are committed. A successful write also proves that no newer leader had claimed the journal
-  // before the call.
+  // Writes all changes and returns once they are committed. A successful write also proves that no newer leader had
+  // fenced this leader before the call.
   [[nodiscard]] AsyncResult<> commit();
 
-  // Rolls back the most recent deliveries for whose resulting progress `is_lost` is true, provided that their entries
-  // have not been compacted away. Returns the number of records that are no longer done.
+  // Rolls back the most recent deliveries, which the target has lost. `is_lost` is called with the progress recorded
+  // after each delivery. Deliveries whose journal entries have been compacted away cannot be rolled back. Returns the
+  // number of records that are pending again.
   [[nodiscard]] AsyncResult<int64_t> roll_back(std::function<bool(const delivery::TargetProgress&)> is_lost);
 
  private:
@@ -55,12 +57,12 @@ class Journal {
   Bytes unconfirmed_;  // the batch at sequence_, if its append failed
 
   delivery::OffsetSet done_;
-  delivery::JournalValue head_;  // value of the newest part
+  delivery::JournalValue head_;  // value of the newest journal part
   int64_t head_part_ = 0;
   std::set<int64_t> written_parts_;
   std::set<delivery::JournalKey> obsolete_;  // keys that need tombstones
   size_t snapshot_bytes_ = 0;
-  size_t parts_bytes_ = 0;  // since the last snapshot
+  size_t parts_bytes_ = 0;  // size of the parts written since the last snapshot
   bool needs_snapshot_ = true;
   bool has_changes_ = false;
   bool is_loaded_ = false;

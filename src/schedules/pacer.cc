@@ -62,7 +62,8 @@ AsyncResult<int64_t> Pacer::capacity(const PartitionClient& target) {
     committed = summary.state.start_offset;
     acknowledged = std::max(summary.state.delivery_complete_count, 0);
   }
-  MOLDAU_CO_TRY(const int64_t log_start, co_await target.log_start_offset());  // deleted records are never committed
+  // Deleted records no longer count toward the limit, because the group will never consume them.
+  MOLDAU_CO_TRY(const int64_t log_start, co_await target.log_start_offset());
   uncommitted_ = uncommitted_.without(delivery::OffsetSet({0, std::max(committed, log_start)}));
   acknowledged_ = std::min(acknowledged, uncommitted_.count());
   poll_interval_ms_ = is_full() ? std::min<int64_t>(poll_interval_ms_ * 5 / 4 + 2, 250) : 0;

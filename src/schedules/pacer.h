@@ -1,7 +1,8 @@
-// Pacer: flow control for a schedule partition. It limits how many delivered records the pacing group may have
-// uncommitted.
+// Pacer: flow control for a schedule partition. It limits how far delivery may run ahead of the committed offset of the
+// group that consumes the target topic (moldau.schedule.group).
 //
-// Only delivered records count, so other producers to the target cannot starve the lanes. Owned by a Schedule.
+// Only records delivered by this schedule count toward the limit, so other producers to the target cannot block
+// delivery. Owned by a Schedule.
 #pragma once
 
 #include "schedules/delivery/offset_set.h"
@@ -11,14 +12,14 @@ namespace moldau::schedules {
 
 class Pacer {
  public:
-  // `delivered_end` is the end offset of the last delivered batch in the target. The records before it are assumed to
-  // be deliveries too.
+  // `delivered_end_offset` is the end offset of the last delivered batch in the target. The records before that offset
+  // are assumed to have been delivered by this schedule too.
   Pacer(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end);
 
-  // Offsets in the target.
+  // Records a delivery. `offsets` are offsets in the target partition.
   void add_delivered(delivery::OffsetRange offsets) { uncommitted_.add(offsets); }
-  // Returns how many more records may be delivered. If the window is full, it polls the group's coordinator, but not
-  // before next_poll_us().
+  // Returns how many more records may be delivered. If the limit has been reached, fetches the group's offset from its
+  // coordinator, but not before next_poll_us().
   [[nodiscard]] AsyncResult<int64_t> capacity(const PartitionClient& target);
   [[nodiscard]] bool is_full() const { return cached_capacity() == 0; }
   [[nodiscard]] int64_t next_poll_us() const { return next_poll_us_; }

@@ -94,7 +94,8 @@ AsyncResult<PartitionClient::FetchedRecords> PartitionClient::fetch_locally(Part
   co_return fetched;
 }
 
-// Fails unless `select` finds the partition's entry in the response, without an error.
+// Sends a request to the partition leader. Fails unless `select` finds the partition's entry in the response and that
+// entry has no error.
 template <class Response, class Select>
 AsyncResult<client::DecodedResponse<Response>> PartitionClient::request(client::AnyRequest message,
                                                                         Select select) const {
@@ -108,7 +109,8 @@ AsyncResult<client::DecodedResponse<Response>> PartitionClient::request(client::
   const auto* entry = select(wire_response->message);
   if (entry == nullptr)
     co_return fail(failure(ErrorCode::unknown_server_error, "the partition is missing from the response"));
-  // Followers also serve these requests, so success does not prove that we are connected to the right broker.
+  // Followers also serve DescribeProducers and Fetch, so their success does not prove that we are connected to the
+  // right broker.
   if (entry->error_code != ErrorCode::none ||
       !(std::same_as<Response, protocol::DescribeProducersResponse> || std::same_as<Response, protocol::FetchResponse>))
     context_->peers.record_result(broker, entry->error_code);
@@ -224,7 +226,8 @@ AsyncResult<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_st
         co_await on_batch((*batch)->bytes, producer_.leader_epoch(header.producer_id, header.producer_epoch));
       from = std::max(from, header.next_offset().value());
     }
-    // The leader has not detected the corruption yet, so it has not attempted a repair.
+    // The leader served a corrupt batch, so it has not yet detected the corruption or attempted a repair. Fail instead
+    // of skipping the batch.
     if (!batch || *batch) co_return fail(failure(ErrorCode::corrupt_message));
   }
   co_return result<void, Failure>();

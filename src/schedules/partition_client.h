@@ -20,12 +20,12 @@ class PartitionClient {
   [[nodiscard]] const Uuid& topic_id() const { return topic_id_; }
   [[nodiscard]] std::string name() const;
 
-  // Sets the batch's producer id, epoch and sequence, and appends it with acks=all. Returns its base offset, even for a
-  // duplicate.
+  // Sets the batch's producer id, epoch and sequence, and appends it with acks=all. Returns the batch's base offset,
+  // even for a duplicate.
   [[nodiscard]] AsyncResult<int64_t> append(Bytes batch, delivery::ProducerPosition producer_position) const;
   [[nodiscard]] AsyncResult<int64_t> append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const;
-  // Returns the position after the producer's last batch, committed or not. Null if the leader has no state for the
-  // producer.
+  // Returns the producer's epoch and next sequence number in the partition, including uncommitted batches. Null if the
+  // leader has no state for the producer.
   [[nodiscard]] AsyncResult<std::optional<delivery::ProducerPosition>> position() const;
   [[nodiscard]] AsyncResult<int64_t> log_start_offset() const { return list_offset(storage::earliest_timestamp); }
   [[nodiscard]] AsyncResult<int64_t> high_watermark() const { return list_offset(storage::latest_timestamp); }

@@ -16,8 +16,10 @@ using runtime::task;
 
 namespace {
 
-constexpr int64_t linger_us = 10'000;          // between steps, to batch records that trickle in
-constexpr int64_t commit_linger_us = 100'000;  // the next intent may commit the last delivery for free
+// The delay between delivery rounds, so that records that trickle in are batched.
+constexpr int64_t linger_us = 10'000;
+// How long to delay the journal commit of a delivery, because the next intent record would commit it at no extra cost.
+constexpr int64_t commit_linger_us = 100'000;
 constexpr int64_t max_sleep_us = 1'000'000;    // the clock or the metadata may change while we sleep
 constexpr int64_t stall_after_us = 3'000'000;  // do not report routine leader elections as stalls
 constexpr int64_t release_interval_us = 2'000'000;
@@ -120,10 +122,10 @@ protocol::RecordsCheck Schedule::records_check() {
   if (context_.waiting_bytes >= context_.shard.replicas.environment.memory_limit_bytes() / 8)
     return [](ByteView) -> result<void, protocol::BatchRejection> {
       return fail(protocol::BatchRejection{ErrorCode::not_enough_replicas,  // retriable in all clients
-                                           "this broker's memory budget for waiting records is exhausted"});
+                                           "this broker's memory budget for pending scheduled records is exhausted"});
     };
   delivery::DeliveryOptions options = latest_settings().options;
-  // Any future leader must be able to read the batch.
+  // Use the minimum memory limit, so that any future leader can decompress the batch.
   options.batch_memory_bytes = runtime::MemoryPlan::min_batch_bytes;
   return [options](ByteView batch) { return delivery::check_deliverable(batch, options); };
 }
@@ -133,7 +135,7 @@ protocol::RecordsCheck Schedule::records_check() {
 AsyncResult<> Schedule::step() {
   const runtime::Mutex::Guard guard = co_await step_mutex_.lock();
   MOLDAU_CO_CHECK(co_await load());
-  // Catch up even if recovery fails, so that waiting records are still counted.
+  // Catch up even if recovery fails, so that pending records are still counted.
   const auto recovered = co_await recover();
   MOLDAU_CO_CHECK(co_await catch_up());
   if (!recovered) co_return recovered;
@@ -148,7 +150,8 @@ AsyncResult<> Schedule::step() {
 
 AsyncResult<> Schedule::load() {
   if (!journal_.is_loaded()) {
-    // The previous leader may have delivered everything up to its high watermark, so ours must have caught up first.
+    // The previous leader may have delivered everything up to its high watermark, so wait until our high watermark has
+    // caught up.
     if (!partition().knows_high_watermark())
       co_return fail(Failure{"the high watermark is not known yet, because too few replicas are in sync"});
     MOLDAU_CO_CHECK(co_await journal_.load());
@@ -189,8 +192,8 @@ AsyncResult<> Schedule::deliver_due() {
       backlog_->requeue(batch.offsets);
   }
   if (outcome) co_return outcome;
-  // Release our transfer budget first: the holder of the read mutex may be waiting for it, and catch_up() would
-  // deadlock.
+  // Release our transfer budget first. The holder of the read mutex may be waiting for that budget, in which case
+  // catch_up() would deadlock.
   if (!MOLDAU_MUTANT("failed-batches-keep-their-room")) (void)Backlog::Batches(std::move(batches));
   MOLDAU_CO_CHECK(co_await backlog_->catch_up());
   co_return is_record_error(outcome.error().code) ? result<void, Failure>() : outcome;
@@ -198,8 +201,9 @@ AsyncResult<> Schedule::deliver_due() {
 
 AsyncResult<> Schedule::deliver(delivery::DueBatch& batch) {
   MOLDAU_ASSERT(journal_.target().intent.empty() && journal_.target().topic_id == settings_.target->topic_id());
-  // Commit the intent before sending the batch. After a failover, the next leader can then resend the same records with
-  // the same producer epoch and sequence, and the target deduplicates them (KIP-98).
+  // Commit an intent record, which lists the batch's offsets, before sending the batch. After a failover, the next
+  // leader can then resend the same records with the same producer epoch and sequence, and the target deduplicates them
+  // (KIP-98).
   journal_.mutable_target().intent = batch.offsets;
   journal_.mutable_target().intent_leader_epoch = source_.leader_epoch();
   if (!MOLDAU_MUTANT("delivery-not-announced"))
@@ -225,7 +229,8 @@ AsyncResult<> Schedule::deliver(delivery::DueBatch& batch) {
   co_return result<void, Failure>();
 }
 
-// `base_offset` is the base offset of the intent's batch in the target, or -1 if unknown.
+// Marks the batch in the intent record as delivered. `base_offset` is the batch's base offset in the target, or -1 if
+// unknown.
 void Schedule::complete_intent(int64_t base_offset) {
   delivery::TargetProgress& progress = journal_.mutable_target();
   const int64_t count = progress.intent.count();
@@ -237,8 +242,8 @@ void Schedule::complete_intent(int64_t base_offset) {
   if (pacer_) pacer_->add_delivered({base_offset, base_offset + count});
 }
 
-// Call only if the intent's batch is not in the target and can no longer be appended; otherwise its records would be
-// delivered twice.
+// Clears the intent record and returns its offsets to the backlog. Call only if the batch is not in the target and can
+// no longer be appended; otherwise its records would be delivered twice.
 void Schedule::drop_intent() {
   delivery::TargetProgress& progress = journal_.mutable_target();
   if (backlog_) backlog_->requeue(source_.surviving_offsets(progress.intent, progress.intent_leader_epoch));
@@ -252,7 +257,7 @@ AsyncResult<int64_t> Schedule::cancel(OffsetRange offsets) {
   MOLDAU_CO_CHECK(co_await load());
   (void)co_await catch_up();  // unreadable records can still be canceled
   const int64_t count = backlog_->cancel(offsets);
-  if (count > 0) log_info("{}: cancelling {} waiting records", source_.name(), count);
+  if (count > 0) log_info("{}: canceling {} pending records", source_.name(), count);
   wake();
   MOLDAU_CO_CHECK(co_await journal_.commit());
   co_return count;
@@ -269,14 +274,14 @@ void Schedule::report(const result<void, Failure>& outcome) {
     log_warning("{}: keeping an undeliverable record at {}", source_.name(), reason);
   if (outcome) {
     failing_since_us_.reset();
-    if (!std::exchange(stall_reason_, "").empty()) log_info("{}: delivery resumes", source_.name());
+    if (!std::exchange(stall_reason_, "").empty()) log_info("{}: scheduled delivery has resumed", source_.name());
     return;
   }
   if (!failing_since_us_) failing_since_us_ = now_us();
   const std::string& target_error = latest_settings().target_error;
   if (target_error.empty() && now_us() - *failing_since_us_ < stall_after_us) return;
   if (std::exchange(stall_reason_, target_error.empty() ? outcome.error().message : target_error).empty())
-    log_warning("{}: delivery is stalled, and records wait: {}", source_.name(), stall_reason_);
+    log_warning("{}: scheduled delivery is stalled; pending records are retained: {}", source_.name(), stall_reason_);
 }
 
 ScheduleStatus Schedule::status() const {

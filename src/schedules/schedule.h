@@ -1,7 +1,7 @@
-// Schedule: delivers the due records of one schedule partition to its target, exactly once. See
+// Schedule: delivers the due records of one schedule topic partition to its target topic, exactly once. See
 // docs/internals/schedules.md.
 //
-// It runs on the partition's owning shard, for the duration of one leader epoch.
+// A Schedule runs on the partition's owning shard, for the duration of one leader epoch.
 #pragma once
 
 #include <memory>
@@ -20,14 +20,15 @@ class Schedule {
   Schedule(Context& context, std::shared_ptr<replicas::Partition> partition)
       : context_(context), source_(std::move(partition)), journal_(context, source_) {}
 
-  // Returns after stop(), once the last in-flight request has completed.
+  // Runs the delivery loop. Returns after stop(), once the last in-flight request has completed.
   [[nodiscard]] runtime::task<void> run();
-  // Returns once the partition's log is no longer in use.
+  // Stops delivery, and returns once the partition's log is no longer in use.
   [[nodiscard]] runtime::task<void> stop();
   // Wakes the delivery loop so that it picks up metadata changes immediately.
   void wake();
 
-  // Cancels the waiting records in this range. Returns their count once the cancellation is committed to the journal.
+  // Cancels the pending records in this range. Returns the number of canceled records once the cancellation is
+  // committed to the journal.
   [[nodiscard]] AsyncResult<int64_t> cancel(delivery::OffsetRange offsets);
   // Records before this offset may be deleted.
   [[nodiscard]] Offset first_needed_offset() const;
@@ -37,7 +38,7 @@ class Schedule {
   [[nodiscard]] const replicas::Partition& partition() const { return source_.partition(); }
 
  private:
-  // Derived from the metadata image.
+  // The schedule's configuration and target, derived from the metadata image.
   struct Settings {
     metadata::ScheduleConfig config;
     delivery::DeliveryOptions options;
@@ -77,14 +78,14 @@ class Schedule {
   runtime::Mutex step_mutex_;  // guards changes to the journal, the backlog and settings_
   Settings settings_;
   Settings latest_settings_;
-  Offset latest_settings_offset_{-1};  // metadata log offset
-  std::optional<Backlog> backlog_;     // null: it must be reloaded
+  Offset latest_settings_offset_{-1};  // metadata log offset at which latest_settings_ was computed
+  std::optional<Backlog> backlog_;     // null if the backlog must be reloaded
   std::optional<Pacer> pacer_;
   int64_t max_round_records_ = INT32_MAX;  // lowered to isolate a record that the target rejects
 
   bool has_recovered_ = false;
   std::optional<int64_t> target_behind_since_us_;
-  int64_t min_target_end_ = INT64_MAX;  // since target_behind_since_us_
+  int64_t min_target_end_ = INT64_MAX;  // the target's lowest high watermark since target_behind_since_us_
   std::optional<int64_t> target_ahead_since_us_;
   int64_t next_recovery_us_ = 0;  // 0: recovery must run before the next delivery
   int64_t next_commit_us_ = 0;
@@ -92,7 +93,7 @@ class Schedule {
   int64_t next_retry_us_ = 0;  // next retry of undeliverable records
   size_t corrupt_ranges_ = 0;
 
-  int64_t taken_count_ = 0;  // taken from the backlog, but not yet in the intent
+  int64_t taken_count_ = 0;  // records taken from the backlog, but not yet in an intent record
   int64_t delivered_count_ = 0;
   int64_t expired_count_ = 0;
   std::optional<int64_t> failing_since_us_;

@@ -17,7 +17,7 @@ static delivery::ProducerPosition position_after(ByteView batch, int32_t leader_
   return {leader_epoch, protocol::advance_sequence(std::max(protocol::read_batch_header(batch).last_sequence(), 0), 1)};
 }
 
-// On success, no intent is pending and the journal refers to the configured target.
+// On success, no intent record is outstanding and the journal refers to the configured target.
 AsyncResult<> Schedule::recover() {
   if (now_us() < next_recovery_us_) co_return result<void, Failure>();
   next_recovery_us_ = 0;
@@ -31,7 +31,8 @@ AsyncResult<> Schedule::recover() {
       drop_intent();
   }
   if (!settings_.target) co_return fail(Failure{settings_.target_error});
-  // With no entries at all, a new schedule topic is indistinguishable from a lost journal.
+  // An empty journal means either a new schedule topic or a lost journal, so the target may have to be scanned from
+  // offset 0. If the target has merely changed, there is nothing to scan.
   if (!is_same_target)
     journal_.mutable_target() = {.topic_id = settings_.target->topic_id(),
                                  .known_end = progress.topic_id.is_zero() ? 0 : INT64_MAX};
@@ -42,14 +43,16 @@ AsyncResult<> Schedule::recover() {
 }
 
 AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
-  constexpr int64_t max_unjournaled_records = 10'000;  // from other producers; the next leader may have to scan them
+  // Update the journal once other producers have appended this many records to the target, because the next leader may
+  // have to scan them.
+  constexpr int64_t max_unjournaled_records = 10'000;
   const TargetProgress& progress = journal_.target();
   MOLDAU_CO_TRY(const auto position, co_await target.position());
   MOLDAU_CO_TRY(const int64_t end, co_await target.high_watermark());
   if (position && position->leader_epoch > source_.leader_epoch())
     co_return fail(Failure{fmt::format("{} contains records from a newer leader epoch", target.name())});
 
-  // Other producers may refill it.
+  // Track the lowest high watermark seen, because other producers may refill a truncated target and hide the loss.
   min_target_end_ = target_behind_since_us_ ? std::min(min_target_end_, end) : end;
   const auto is_lost = [&](const TargetProgress& after) {
     return position ? position->is_before(after.position) : min_target_end_ < after.delivered_end;
@@ -68,8 +71,8 @@ AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
   }
   if (!progress.intent.empty()) {
     const auto retried = co_await retry_intent(target, position == progress.furthest_position());
-    // The intent was superseded by other batches, whose journal entries were lost. Once it is dropped, the next attempt
-    // finds that the target is ahead.
+    // The batch in the intent record was superseded by other batches, whose journal entries were lost. Drop the intent
+    // record, so that the next attempt finds that the target is ahead of the journal.
     if (!retried && retried.error().code == protocol::ErrorCode::out_of_order_sequence_number && position &&
         progress.position.is_before(*position) && !MOLDAU_MUTANT("replaced-intent-kept"))
       drop_intent();
@@ -82,7 +85,8 @@ AsyncResult<> Schedule::reconcile(const PartitionClient& target) {
 
 AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
                                        std::function<bool(const TargetProgress&)> is_lost) {
-  // A stale leader of the target also looks behind, until our metadata catches up.
+  // Wait before redelivering, because a stale leader of the target also appears to have lost records until our metadata
+  // catches up.
   constexpr int64_t grace_period_us = 5'000'000;
   if (!target_behind_since_us_) target_behind_since_us_ = now_us();
   if (now_us() - *target_behind_since_us_ < grace_period_us)
@@ -93,7 +97,7 @@ AsyncResult<> Schedule::redeliver_lost(const PartitionClient& target,
   pacer_.reset();
   log_error(
       "{}: {} has lost acknowledged records because of an unclean leader election, a power loss or corruption. "
-      "Delivering the last {} records again; earlier ones may be missing",
+      "Delivering the last {} records again; earlier records may be missing",
       source_.name(), target.name(), count);
   co_return result<void, Failure>();
 }
@@ -109,8 +113,8 @@ AsyncResult<> Schedule::read_target(const PartitionClient& target, int64_t end,
     return record_delivery(batch, leader_epoch);
   };
   MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.is_stopped(), on_batch));
-  // If the scan missed the last batch, it was either deleted or is not committed yet. A slow follower drops out of the
-  // ISR within twice replica.lag.time.max.ms, so wait that long.
+  // If the scan did not find the producer's last batch, that batch was either deleted or is not committed yet. A slow
+  // follower drops out of the ISR within twice replica.lag.time.max.ms, so wait that long.
   const int64_t grace_period_us = int64_t{2'000} * context_.shard.replicas.config.replication.lag_time_max_ms;
   const metadata::Topic* topic = context_.shard.image->find_topic(target.topic_id());
   const metadata::Partition* target_partition = topic == nullptr ? nullptr : topic->find(source_.index());
@@ -135,19 +139,20 @@ runtime::task<void> Schedule::record_delivery(ByteView batch, int32_t leader_epo
   co_await context_.run(header.codec() != protocol::Codec::none,
                         [&] { offsets = delivery::source_offsets(batch, settings_.options.batch_memory_bytes); });
   backlog_.reset();
-  // Compaction may have removed some records of the intent's batch, but it preserves the sequence range.
+  // Match the batch to the intent record by sequence range, which compaction preserves even if it has removed some of
+  // the batch's records.
   const TargetProgress& progress = journal_.target();
   if (!progress.intent.empty() && position_after(batch, leader_epoch) == progress.furthest_position() &&
       offsets.without(progress.intent).empty())
     complete_intent(-1);
   else if (progress.intent.without(offsets).count() < progress.intent.count())
-    drop_intent();  // it was rejected, and its records were sent in other batches
+    drop_intent();  // the intended batch was rejected, and its records were sent in other batches
   journal_.add_done(source_.surviving_offsets(offsets, leader_epoch).below(source_.log().high_watermark().value()));
   journal_.mutable_target().delivered_end = header.next_offset().value();
 }
 
-// Resends the intent's batch with its original producer epoch and sequence, so that the target deduplicates it. This is
-// done even if `is_appended`, because the response confirms that the batch is committed.
+// Resends the batch in the intent record with its original producer epoch and sequence, so that the target deduplicates
+// it. The batch is resent even if `was_appended`, because the response confirms that the batch is committed.
 AsyncResult<> Schedule::retry_intent(const PartitionClient& target, bool is_appended) {
   const TargetProgress& progress = journal_.target();
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);

@@ -38,7 +38,7 @@ replicas::Partition& journal_of(TestBroker& broker) {
   return *replicas::find(broker, std::string(protocol::schedule_state_topic), index);
 }
 
-// Delivers "a", "b" and "c" one by one, and leaves "late" waiting.
+// Delivers "a", "b" and "c" one by one, and leaves "late" pending.
 task<void> deliver_three(TestBroker& broker) {
   co_await create_topics(broker);
   co_await write(broker, "late", after(60'000));
@@ -217,7 +217,7 @@ TEST(ScheduleRecovery, failed_batches_release_transfer_budget) {
   });
 }
 
-TEST(ScheduleRecovery, offsets_from_divergent_leader_epoch_are_not_done) {
+TEST(ScheduleRecovery, offsets_from_divergent_leader_epoch_are_not_treated_as_delivered) {
   CrashingMachine machine;
   machine.run(deliver_three, durable_node);
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
@@ -230,7 +230,7 @@ TEST(ScheduleRecovery, offsets_from_divergent_leader_epoch_are_not_done) {
   });
 }
 
-TEST(ScheduleRecovery, drops_intent_superseded_by_smaller_batches) {
+TEST(ScheduleRecovery, drops_intent_record_superseded_by_smaller_batches) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {}, {{"max.decompressed.message.bytes", "1000"}});

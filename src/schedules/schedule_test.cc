@@ -67,7 +67,7 @@ TEST(Schedule, delivers_overdue_records_in_due_order_and_counts_expired_ones) {
   });
 }
 
-TEST(Schedule, changed_delay_applies_to_waiting_records) {
+TEST(Schedule, changed_delay_applies_to_pending_records) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"moldau.schedule.delay.ms", "60000"}});
     (void)co_await write_batch(broker, {{"patient", {}}, {"now", after(0)}});
@@ -113,7 +113,7 @@ TEST(Schedule, group_commits_pace_delivery_by_priority) {
   });
 }
 
-TEST(Schedule, only_cancellation_removes_a_waiting_record) {
+TEST(Schedule, only_cancellation_removes_a_pending_record) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"retention.ms", "1000"}});
     (void)co_await write_batch(broker, {{"done", {}}, {"cancelled", after(60'000)}, {"kept", after(60'000)}});

@@ -13,8 +13,8 @@ using runtime::task;
 struct Schedules::ShardState {
   Context context;
   std::unordered_map<replicas::PartitionKey, std::shared_ptr<Schedule>, replicas::PartitionKeyHash> schedules{};
-  // Includes stopped schedules with a request still in flight, because applying a metadata change must not wait for
-  // other brokers.
+  // The delivery loops, including those of stopped schedules with a request still in flight. A metadata change does not
+  // join these loops, because it must not wait for other brokers.
   runtime::Scope running{};
   bool is_stopped = false;
 };
@@ -96,11 +96,11 @@ task<std::vector<MetricFamily>> Schedules::collect_metrics() {
   };
   add("moldau_schedule_waiting_records", "Records of a schedule topic that have not been delivered yet.",
       &ScheduleStatus::waiting_count);
-  add("moldau_schedule_due_records", "Waiting records that are due, excluding undeliverable ones.",
+  add("moldau_schedule_due_records", "Pending records that are due, excluding undeliverable records.",
       [](const ScheduleStatus& status) { return std::min(status.due_count, status.waiting_count); });
-  add("moldau_schedule_undeliverable_records", "Waiting records that the target rejects, or that cannot be read.",
+  add("moldau_schedule_undeliverable_records", "Pending records that the target rejects, or that cannot be read.",
       [](const ScheduleStatus& status) { return std::min(status.undeliverable_count, status.waiting_count); });
-  add("moldau_schedule_next_due_timestamp_seconds", "The earliest due time of a waiting record.",
+  add("moldau_schedule_next_due_timestamp_seconds", "The earliest due time of a pending record.",
       [](const ScheduleStatus& status) { return static_cast<double>(status.next_due_timestamp) / 1000; });
   add("moldau_schedule_stalled", "1 while delivery from a schedule topic partition is stalled.",
       [](const ScheduleStatus& status) { return status.stall.empty() ? 0 : 1; });

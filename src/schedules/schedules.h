@@ -1,6 +1,6 @@
 // Schedules: runs a Schedule for each schedule topic partition that this node leads. See docs/delivery-times.md.
 //
-// Owned by the node. Call stop() before it is destroyed.
+// Owned by the node. Call stop() before destroying this object.
 #pragma once
 
 #include <atomic>

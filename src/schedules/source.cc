@@ -23,7 +23,8 @@ static OffsetRange take_below(OffsetSet::Cursor& cursor, int64_t end) {
 
 runtime::task<void> Source::stop() {
   is_stopped_ = true;
-  log().release_before(Offset(0));  // a follower only follows the leader's log start offset
+  // Disable retention: a follower deletes records only when the leader's log start offset advances.
+  log().release_before(Offset(0));
   const runtime::Mutex::Guard guard = co_await in_use_.lock();
 }
 
@@ -33,8 +34,8 @@ OffsetSet Source::surviving_offsets(const OffsetSet& offsets, int32_t leader_epo
   if (MOLDAU_MUTANT("truncated-offsets-stay-done")) return offsets;
   const auto end = log().end_offset_for_epoch(LeaderEpoch(leader_epoch));
   int64_t common_end = (end ? end->end_offset : log().log_end_offset()).value();
-  // After an unclean leader election, this log may lack that epoch and have records of an older epoch at the same
-  // offsets.
+  // After an unclean leader election, this log may lack `leader_epoch` entirely and have records of an older epoch at
+  // the same offsets.
   const auto start = previous_epoch_starts_.upper_bound(end ? end->epoch.value() : INT32_MAX);
   if (start != previous_epoch_starts_.end() && start->first <= leader_epoch)
     common_end = std::min(common_end, start->second);
@@ -72,7 +73,8 @@ AsyncResult<Source::Chunk> Source::read(OffsetSet::Cursor& cursor) {
       }
   if (read.error != ErrorCode::none) co_return fail(read_failure(from.value(), read.error));
   if (from >= high_watermark) co_return fail(read_failure(from.value(), ErrorCode::offset_not_available));
-  if (read.size_bytes == 0) {  // the log ends with a gap; the next record will show whether that is corruption
+  // The log ends with an offset gap. Treat the gap as corrupt until the next record shows whether it is legitimate.
+  if (read.size_bytes == 0) {
     chunk.corrupt = take_below(cursor, high_watermark.value());
     co_return chunk;
   }
@@ -84,8 +86,9 @@ AsyncResult<Source::Chunk> Source::read(OffsetSet::Cursor& cursor) {
   co_return chunk;
 }
 
-// The log does not verify every read, and delivery would give corrupt data a valid new CRC. So this stops at the first
-// batch with an invalid CRC or offset. If no valid batch precedes it, the log is asked to quarantine it.
+// Splits the chunk's bytes into batch slices, stopping at the first batch with an invalid CRC or offset. The check is
+// needed because the log does not verify every read, and delivery would give corrupt data a valid new CRC. If the very
+// first batch is invalid, verifies the segment so that the log quarantines the batch.
 AsyncResult<> Source::slice(Chunk& chunk, OffsetSet::Cursor& cursor) {
   const std::shared_ptr<storage::Log> log = partition_->shared_log();
   const int64_t from = cursor->first;
@@ -114,8 +117,8 @@ AsyncResult<> Source::slice(Chunk& chunk, OffsetSet::Cursor& cursor) {
   co_return fail(read_failure(from, ErrorCode::corrupt_message));
 }
 
-// Filters like a read_committed consumer, but without reading the transaction markers: they may be corrupt, or buried
-// among millions of records that are already done.
+// Filters the chunk like a read_committed consumer, but without reading the transaction markers, which may be corrupt
+// or far ahead among records that are already done.
 AsyncResult<> Source::keep_committed(Chunk& chunk) const {
   bool has_decided = false;
   std::erase_if(chunk.slices, [&](const BatchSlice& slice) {

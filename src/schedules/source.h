@@ -1,5 +1,5 @@
-// Source: a Schedule's read access to its schedule partition during one leader epoch. Used on the partition's owning
-// shard.
+// SourcePartition: a Schedule's read access to its schedule partition during one leader epoch. Used on the partition's
+// owning shard.
 #pragma once
 
 #include <map>
@@ -52,10 +52,11 @@ class Source {
     std::vector<delivery::BatchSlice> slices;  // views into `bytes`
     bool is_expensive = false;                 // needs decompression
     delivery::OffsetSet skipped;               // deleted, aborted, or transaction markers
-    delivery::OffsetRange corrupt;             // beyond repair
+    delivery::OffsetRange corrupt;             // corrupt offsets that cannot be repaired
     std::vector<std::pair<ProducerId, delivery::OffsetRange>> undecided;
   };
-  // Reads the next chunk of offsets from `cursor`, which must be below the high watermark, and advances it past them.
+  // Reads the next chunk of offsets from `cursor` and advances the cursor past them. The offsets must be below the high
+  // watermark.
   [[nodiscard]] AsyncResult<Chunk> read(delivery::OffsetSet::Cursor& cursor);
 
  private:

@@ -53,7 +53,8 @@ class SliceReader {
     records_.emplace(batch, protocol::max_decompressed_bytes(protocol::read_batch_header(batch), memory_bytes_));
     read(header().base_offset);
   }
-  // Records are identified by their offsets, so verify them here: Kafka does so only for compressed batches.
+  // Delivery identifies records by offset, so validate each record's offset here. Kafka validates offset deltas only in
+  // compressed batches.
   void read(Offset min_offset) {
     current_ = records_->next();
     if (!current_ || *current_ == nullptr) return;
@@ -90,12 +91,13 @@ void write_copy(protocol::Writer& out, const Record& record, const RecordBatchHe
     if (std::ranges::find(replaced, header.key) == std::end(replaced)) headers.add(header);
   if (expiry_ms != never_ms) add_number(expire_at_header, expiry_ms);
   add_number(delayed_offset_header, record.offset.value());
-  // LogAppendTime hides the producer's timestamps, but leaves them in the batch.
+  // With LogAppendTime, consumers do not see the producer's timestamps, but the batch still stores them.
   add_number(delayed_timestamp_header, protocol::wrapping_sum(batch.base_timestamp_ms, record.timestamp_delta));
   protocol::write_record(out, 0, 0, record.key, record.value, headers.headers());
 }
 
-// Checks only uncompressed deliveries, because a record's compressed size is not known until it is delivered.
+// Checks that the delivered record would fit in a target batch. Applies only to uncompressed deliveries, because a
+// record's compressed size is not known until it is delivered.
 result<void, BatchRejection> check_copy_size(const Record& record, const RecordBatchHeader& batch, int64_t expiry_ms,
                                              const DeliveryOptions& options) {
   constexpr size_t max_added_bytes = 256;

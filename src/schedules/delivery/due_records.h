@@ -37,7 +37,7 @@ struct BatchSlice {
 // Records that are retained but cannot currently be delivered.
 struct Undeliverable {
   OffsetSet offsets;
-  std::string first_reason;  // for operators
+  std::string first_reason;  // why the first record is undeliverable; shown to operators
 
   void add(OffsetRange range, std::string_view reason);
   void add(const Undeliverable& other);
@@ -46,7 +46,7 @@ struct Undeliverable {
 // Each offset of the slices falls into exactly one of these categories.
 struct ScheduledRecords {
   std::vector<WaitingRun> waiting;
-  OffsetSet absent;  // removed by an earlier compaction
+  OffsetSet absent;  // offsets removed by an earlier compaction
   Undeliverable undeliverable;
 };
 [[nodiscard]] ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const DeliveryOptions& options);
@@ -61,12 +61,12 @@ class DueRecords {
  public:
   static constexpr size_t max_bytes = 4 << 20;  // may be exceeded by a single record
 
-  // `is_retry`: the records were previously sent as one batch, which must be rebuilt with the same sequence range even
-  // if some have expired since.
+  // `is_retry` means that the records were previously sent as one batch. That batch must be rebuilt with the same
+  // sequence range, even if some of its records have expired since.
   DueRecords(DeliveryOptions options, int64_t now_ms, bool is_retry)
       : options_(options), now_ms_(now_ms), is_retry_(is_retry) {}
 
-  // Skips unreadable records. Stops once is_over_budget().
+  // Adds the records in `slices`, skipping unreadable records. Stops once is_over_budget() is true.
   void add(std::span<const BatchSlice> slices);
   [[nodiscard]] bool is_over_budget() const { return is_over_budget_; }
   [[nodiscard]] size_t count() const { return copies_.size(); }

@@ -1,7 +1,8 @@
 // OffsetSet: a compact set of offsets, stored as the varint-encoded gaps and lengths of its ranges. A range takes about
 // two bytes.
 //
-// Additions are buffered and merged in bulk, so they take amortized constant time. Every query merges them first.
+// Additions are buffered and merged in bulk, so they take amortized constant time. Every query first merges the
+// buffered additions.
 #pragma once
 
 #include <cstdint>

@@ -29,8 +29,9 @@ struct RecordTimes {
   int32_t priority = 0;
 };
 
-// Computes a record's times from its headers, its log append time and the topic's default delay. Fails if a header is
-// invalid. If several headers set the same property, the last one wins, because a forwarder may append headers.
+// Computes a record's due time, expiry time and priority from its headers, its log append time and the topic's default
+// delay. Fails if a header is invalid. If several headers set the same property, the last header wins, because an
+// application that forwards records may append its own headers.
 [[nodiscard]] result<RecordTimes, std::string> read_times(const protocol::RecordHeaders& headers, int64_t append_ms,
                                                           int64_t topic_delay_ms);
 

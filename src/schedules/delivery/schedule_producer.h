@@ -2,7 +2,7 @@
 // docs/internals/schedules.md.
 //
 // The producer id and epoch are derived from the partition and its leader epoch, so they survive the loss of all state,
-// and a new leader fences the previous one. Logs on disk depend on this derivation: it must never change.
+// and a new leader fences the previous leader. Logs on disk depend on this derivation, so it must never change.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ struct ProducerPosition {
 
 class ScheduleProducer {
  public:
-  // The maximum producer epoch is reserved for fencing an id.
+  // The number of leader epochs that share one producer id. The maximum producer epoch is reserved for fencing the id.
   static constexpr int32_t epochs_per_id = INT16_MAX;
 
   ScheduleProducer(const Uuid& topic_id, int32_t partition)
@@ -56,7 +56,7 @@ class ScheduleProducer {
 
  private:
   static constexpr int64_t first_id = int64_t{1} << 62;
-  static constexpr int era_bits = 17;  // for leader_epoch / epochs_per_id
+  static constexpr int era_bits = 17;  // low bits of the id, which hold leader_epoch / epochs_per_id
 
   uint64_t hash_;
 };

@@ -39,7 +39,8 @@ std::vector<WaitingRun> WaitingRecords::take_due(int64_t now_ms, int64_t max_cou
       WaitingRun run = unpack(lane.front(), priority);
       if (run.due_ms > now_ms) break;
       if (run.offsets.end - run.offsets.first > max_count) {
-        lane.front() = pack(run.due_ms, {run.offsets.first + max_count, run.offsets.end});  // still the smallest
+        // The remainder is still the smallest entry, so the heap stays valid.
+        lane.front() = pack(run.due_ms, {run.offsets.first + max_count, run.offsets.end});
         run.offsets.end = run.offsets.first + max_count;
       } else {
         std::ranges::pop_heap(lane, std::greater<>());

@@ -28,11 +28,11 @@ class WaitingRecords {
   void add(WaitingRun run);
   // Removes and returns up to `max_count` due records, ordered by descending priority, then due time, then offset.
   [[nodiscard]] std::vector<WaitingRun> take_due(int64_t now_ms, int64_t max_count);
-  // Linear in the number of entries.
+  // Removes the records in this range. Takes time linear in the number of entries.
   void erase(OffsetRange offsets);
 
   [[nodiscard]] int64_t count() const { return count_; }
-  // Linear in the number of due entries.
+  // Counts the records that are due. Takes time linear in the number of due entries.
   [[nodiscard]] int64_t count_due(int64_t now_ms) const;
   [[nodiscard]] std::optional<int64_t> next_due_ms() const;
   [[nodiscard]] size_t size_bytes() const;

@@ -10,7 +10,7 @@
 namespace moldau::delivery {
 namespace {
 
-TEST(WaitingRecords, match_sorted_set_model) {
+TEST(PendingRecords, match_sorted_set_model) {
   using SortKey = std::tuple<int32_t, int64_t, int64_t>;  // negative priority, due time, offset
   std::mt19937_64 random(1);
   const auto below = [&random](int64_t end) { return static_cast<int64_t>(random() % static_cast<uint64_t>(end)); };
