@@ -1,4 +1,5 @@
-// Operations and resource types with Kafka's names and numbers, and the access checks of an API (schema/access.table).
+// ACL operations and resource types, with Kafka's names and wire codes, and the authorization checks that each API
+// requires (schema/access.table).
 #pragma once
 
 #include <cstdint>
@@ -36,21 +37,23 @@ enum class ResourceType : int8_t {
   user = 7
 };
 
-// The only resource of type `cluster`.
+// The name of the only resource of type `cluster`.
 inline constexpr std::string_view cluster_name = "kafka-cluster";
 
+// One authorization check: an operation on a resource that the request names.
 struct Check {
   Operation operation;
   ResourceType resource;
   std::string_view field;  // the request field that names the resource; "-": the cluster, "*": any resource of the type
 };
 
+// The authorization checks of one API: one line of schema/access.table.
 struct AccessLine {
   protocol::ApiKey api;
-  std::span<const Check> checks;  // empty: open to every client
+  std::span<const Check> checks;  // empty if the API requires no authorization
 };
 
-// The operations that apply to a resource type, as a bit field by operation number (KIP-430).
+// Returns the operations that a resource type supports, as a bit field indexed by operation code (KIP-430).
 [[nodiscard]] constexpr int32_t operations_of(ResourceType type) {
   constexpr auto bits = [](auto... operations) { return (0 | ... | (1 << static_cast<int>(operations))); };
   using enum Operation;

@@ -1,6 +1,7 @@
-// Authorizer: decides whether a principal may perform an operation on a resource. One per shard, used only there.
+// Authorizer: decides whether a principal may perform an operation on a resource. Each shard has its own instance,
+// which is not thread-safe.
 //
-// Called for every resource of every request, so it must not block and should not allocate.
+// The authorizer is called for every resource of every request, so it must not block and should not allocate.
 #pragma once
 
 #include <memory>
@@ -14,7 +15,7 @@ namespace moldau::security {
 
 class AclIndex;
 
-// The sender of a request; valid as long as the request.
+// The sender of a request. The pointer and view are valid for the lifetime of the request.
 struct Caller {
   const Principal* principal = nullptr;
   std::string_view host;                             // the client's address

@@ -1,11 +1,12 @@
-// Gate: checks the client's access. The handler of an API gets the Gate of that API only.
+// Gate: performs the authorization checks for a request. Each request handler receives the Gate for its own API.
 //
-// A Gate allows only the checks listed for its API in schema/access.table; any other does not compile. A successful
-// check returns an Authorized, which cannot be created in any other way. All functions that access partitions, groups,
-// the quorum or disks require an Authorized, so a handler that forgets its check does not compile.
+// A Gate allows only the checks listed for its API in schema/access.table; any other check does not compile. A
+// successful check returns an Authorized token, which is the only way to obtain that token on behalf of a client. All
+// functions that access partitions, groups, the quorum or disks require the token, so a handler that omits its check
+// does not compile.
 //
-// A Gate is small, copied by value, and does not allocate, except in filter_authorized(). It and the names in its
-// results are valid as long as the request.
+// A Gate is small, copied by value, and does not allocate, except in filter_authorized(). The Gate and the resource
+// names in its results are valid for the lifetime of the request.
 #pragma once
 
 #include <algorithm>
@@ -21,14 +22,15 @@
 
 namespace moldau::security {
 
-// Permission for one operation on one resource, or on all resources that Gate::filter_authorized kept.
+// Proof that the caller is authorized for one operation, either on a single resource or on all resources that passed
+// Gate::filter_authorized().
 class Authorized {
  public:
   [[nodiscard]] Operation operation() const { return operation_; }
   [[nodiscard]] ResourceType resource() const { return resource_; }
-  [[nodiscard]] std::string_view name() const { return name_; }  // empty after sift
+  [[nodiscard]] std::string_view name() const { return name_; }  // empty if created by filter_authorized()
 
-  // For actions of the node itself, never on behalf of a client.
+  // Authorizes the node's own internal operations. Must never be used on behalf of a client.
   [[nodiscard]] static Authorized as_node() { return {Operation::cluster_action, ResourceType::cluster, cluster_name}; }
 
  private:
@@ -50,8 +52,8 @@ struct Resource {
 // The result of filtering a request's resources by authorization.
 template <class T>
 struct Filtered {
-  Authorized kept;        // covers everything that was kept
-  std::vector<T> denied;  // in request order
+  Authorized kept;        // covers all items that passed the filter
+  std::vector<T> denied;  // the unauthorized items, in request order
 };
 
 template <protocol::ApiKey api>
@@ -116,7 +118,7 @@ class Gate {
     return allowed;
   }
 
-  // For APIs without access checks.
+  // Called by handlers that perform no authorization check. Does not compile if the API requires a check.
   void is_open() const {
     static_assert(AccessOf<api>::checks.empty(), "schema/access.table requires a check for this API");
   }

@@ -38,7 +38,8 @@ bool AclAuthorizer::may(const Caller& caller, const Action& action) const {
 }
 
 bool AclAuthorizer::may_for_any(const Caller& caller, Operation operation, ResourceType type) const {
-  // Kafka tries this name first, so that super users and clusters without ACLs pass.
+  // Like Kafka, first authorize a placeholder resource name. This covers super users and
+  // allow.everyone.if.no.acl.found, which a search of the ACLs would miss.
   if (may(caller, {operation, type, "hardcode", false})) return true;
   return acls_ != nullptr && acls_->allows_any(caller, operation, type);
 }

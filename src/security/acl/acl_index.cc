@@ -43,8 +43,8 @@ AclIndex::AclIndex(Acls acls) : acls_(std::move(acls)) {
       rows.push_back(row_of(acl, subnets));
   std::ranges::sort(rows, {}, &Row::sort_key);
 
-  // Merge ACLs with the same pattern, principal and host into one rule. Entries point into rules_, so it must not be
-  // reallocated afterwards.
+  // Merge ACLs with the same pattern, principal and host into one rule. Entries hold spans into rules_, so rules_ must
+  // not be reallocated afterwards.
   std::vector<Row> merged;
   merged.reserve(rows.size());
   for (const Row& row : rows) {

@@ -1,8 +1,8 @@
 // AclIndex: the cluster's ACLs, indexed for authorization. Immutable and shared by all shards; rebuilt when ACLs
 // change.
 //
-// A lookup searches the resource names, then the rules of each matching pattern. It does not allocate, and its cost
-// barely grows with the number of ACLs.
+// A lookup searches the resource names, then the rules of each matching pattern. Lookups use binary search and do not
+// allocate, so their cost barely grows with the number of ACLs.
 #pragma once
 
 #include <array>
@@ -27,8 +27,8 @@ class AclIndex {
 
   enum class Verdict : uint8_t {
     allowed,
-    denied,       // by a DENY ACL
-    not_allowed,  // the resource has ACLs, but none allows it
+    denied,       // a DENY ACL matches
+    not_allowed,  // the resource has ACLs, but none allows the action
     no_acls,      // the resource has no ACLs for any principal
   };
   [[nodiscard]] Verdict decide(const Caller& caller, const Action& action) const;
@@ -53,7 +53,7 @@ class AclIndex {
   // The literal and prefixed rules for one resource name.
   struct Entry {
     std::string_view name;
-    int32_t parent = -1;  // the entry whose name is the longest proper prefix of this one's; -1: none
+    int32_t parent = -1;  // index of the entry whose name is the longest proper prefix of `name`; -1 if none
     Rules literal;
     Rules prefixed;
   };
@@ -89,12 +89,12 @@ class AclIndex {
   void add_permissions(Rules rules, const ResolvedCaller& resolved, Permissions& permissions) const;
   [[nodiscard]] Permissions permissions_in(Rules rules, const ResolvedCaller& resolved) const;
 
-  Acls acls_;  // owns all names
+  Acls acls_;  // owns the strings that the string_views in this index refer to
   std::unordered_map<PrincipalName, uint32_t, PrincipalHash> principals_;
   std::map<IpAddress, uint32_t> hosts_;
   std::vector<Subnet> subnets_;
   std::vector<Rule> rules_;
-  std::array<TypeIndex, 8> types_;  // by ResourceType
+  std::array<TypeIndex, 8> types_;  // indexed by ResourceType
 };
 
 }  // namespace moldau::security

@@ -96,7 +96,7 @@ TEST(AclIndex, unknown_operations_and_permission_types_grant_nothing) {
     EXPECT_NE(verdict_for(index, "x", operation, "t"), Verdict::allowed);
 }
 
-// Draws from a small set of names, so that rules overlap.
+// Generates random ACL fields. The set of resource names is small, so that ACLs overlap.
 class RandomChoice {
  public:
   explicit RandomChoice(uint64_t seed) : random_(seed) {}

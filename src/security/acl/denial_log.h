@@ -1,7 +1,7 @@
 // DenialLog: logs each authorization denial with its principal, action, host and reason, like Kafka's
 // kafka.authorizer.logger. Clients retry and attackers probe, so duplicates are suppressed for a minute.
 //
-// One per shard, used only there.
+// Each shard has its own instance, which is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ class DenialLog {
   // `now_ms` is monotonic.
   explicit DenialLog(std::function<int64_t()> now_ms) : limit_(std::move(now_ms)) {}
 
-  // `reason` returns a clause for the message. It is called only if the line is logged.
+  // `reason` returns the explanation to append to the log line, and is not called if the line is suppressed.
   void add(const Caller& caller, const Action& action, const std::function<std::string()>& reason);
 
  private:

@@ -32,7 +32,8 @@ metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string
   for (const std::string& prefix : {listener_prefix, fmt::format("{}{}.", listener_prefix, lower_case(mechanism))})
     for (auto it = config.lower_bound(prefix); it != config.end() && it->first.starts_with(prefix); ++it) {
       std::string name = it->first.substr(prefix.size());
-      // Prefixed values have been validated only where Kafka supports that prefix for the key.
+      // A prefixed value has already been validated only if Kafka supports that prefix for the key, so validate the
+      // value here and ignore it if it is invalid.
       const metadata::ConfigKey* key = metadata::find_node_key(name);
       if (key == nullptr || metadata::parse_config_value(*key, it->second))
         settings.insert_or_assign(std::move(name), it->second);
@@ -49,8 +50,8 @@ result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& con
   if (text == nullptr) return fail(fmt::format("{}: not set, {}", key, if_missing));
   auto login = sasl::parse_jaas_config(*text);
   if (!login) return fail(fmt::format("{}: {}", key, login.error()));
-  // Require the fully qualified name: a class with the same simple name may verify passwords differently. The error
-  // omits the name because, in a mistyped value, it may be a secret.
+  // Require the fully qualified class name: a class with the same simple name may verify passwords differently. The
+  // error omits the class name because, in a mistyped config, that token may be a secret.
   if (std::ranges::find(built_in_login_modules, login->name) == std::end(built_in_login_modules))
     return fail(fmt::format("{}: unsupported login module, because Moldau loads no Java classes. Built in: {}", key,
                             fmt::join(built_in_login_modules, ", ")));
@@ -99,9 +100,10 @@ static ExchangeFactory begin_scram(sasl::ScramMechanism mechanism, std::function
   return [mechanism, cluster_id = std::move(cluster_id), wall_clock_ms = std::move(wall_clock_ms),
           token_secret = std::move(token_secret),
           node_password = std::move(node_password)](metadata::MetadataImagePtr image) {
-    // To prevent user enumeration, an unknown user gets a real user's iteration count and a salt that is unpredictable
-    // but stable across nodes and over time. If the nodes share no secret, a user's server key is used instead,
-    // although the salts then change with that key.
+    // To prevent user enumeration, an unknown user is sent a real user's iteration count and a fake salt that is
+    // unpredictable but stable across nodes and over time. The salt is derived from a secret that the nodes share. If
+    // there is no such secret, an existing user's server key is used instead, although the fake salts then change
+    // whenever that key does.
     const std::string& shared_secret = token_secret.empty() ? node_password : token_secret;
     sasl::ScramDecoy decoy{.secret = cluster_id() + shared_secret};
     if (shared_secret.empty() && !image->scram_credentials.empty())

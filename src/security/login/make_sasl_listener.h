@@ -11,9 +11,10 @@
 
 namespace moldau::security {
 
-// Node services that some mechanisms need. Without them, the mechanism is rejected or its authentications fail.
+// Node services that some mechanisms need. If a service is missing, configuring the mechanism or authenticating with it
+// fails.
 struct SaslEnvironment {
-  std::function<int64_t()> wall_clock_ms;  // for delegation tokens
+  std::function<int64_t()> wall_clock_ms;  // used to check delegation token expiry
   // For OAUTHBEARER: starts an exchange that uses the keys of the listener's identity provider.
   std::function<std::unique_ptr<sasl::ServerExchange>()> begin_oauthbearer;
 };
@@ -26,17 +27,17 @@ struct SaslEnvironment {
                                                                       std::function<std::string()> cluster_id,
                                                                       const SaslEnvironment& node = {});
 
-// Fails if `mechanism`, configured by `key`, is not enabled on the listener: nodes could not authenticate to each
-// other.
+// Fails if `mechanism`, the value of the config `key`, is not enabled on the listener, because nodes would then be
+// unable to authenticate to each other.
 [[nodiscard]] result<void, std::string> check_inter_node_mechanism(const SaslListener& listener,
                                                                    std::string_view listener_name, std::string_view key,
                                                                    const std::string& mechanism);
 
 // Returns the effective configs under unprefixed keys. Mechanism-level values override listener-level values, which
-// override the node's.
+// override node-level values.
 [[nodiscard]] metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string_view listener_name,
                                                 std::string_view mechanism);
-// Parses the effective sasl.jaas.config. `if_missing` completes the error message "KEY: not set, ...".
+// Parses the effective sasl.jaas.config. `missing_config_hint` completes the error message "KEY: not set, ...".
 [[nodiscard]] result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& config,
                                                                 std::string_view listener_name,
                                                                 std::string_view mechanism,

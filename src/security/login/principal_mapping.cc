@@ -12,7 +12,8 @@ namespace {
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
-// Consumes `rest` through the next unescaped '/' and returns the part before it, or nullopt if there is none.
+// Consumes `rest` through the next unescaped '/' and returns the text before that slash, or nullopt if there is no such
+// slash.
 std::optional<std::string_view> take_part(std::string_view& rest) {
   for (size_t i = 0; i < rest.size(); ++i) {
     if (rest[i] == '\\') {
@@ -93,8 +94,8 @@ result<PrincipalMapping, std::string> PrincipalMapping::parse(std::string_view r
   }
 }
 
-// Kafka replaces every match in the name. There can be several even if one spans the whole name, because an empty match
-// may follow a non-empty one.
+// Kafka replaces every match in the name. Even if the first match spans the whole name, there can be a second: the
+// empty string at the end.
 std::string PrincipalMapping::replace_all(const Rule& rule, const std::string& name) {
   std::vector<re2::StringPiece> groups(static_cast<size_t>(rule.pattern->NumberOfCapturingGroups()) + 1);
   std::string text;

@@ -33,7 +33,7 @@ class PrincipalMapping {
  private:
   enum class Case : char { as_is = 0, lower = 'L', upper = 'U' };
   struct Rule {
-    std::shared_ptr<const re2::RE2> pattern;  // null: DEFAULT
+    std::shared_ptr<const re2::RE2> pattern;  // null for the DEFAULT rule
     std::string replacement;
     Case letter_case = Case::as_is;
   };

@@ -23,19 +23,19 @@ class SaslSession {
   struct Now {
     int64_t wall_clock_ms = 0;
     int64_t clock_us = 0;                        // the shard's monotonic clock
-    metadata::MetadataImagePtr users = nullptr;  // null: use the image from the start of the exchange
+    metadata::MetadataImagePtr users = nullptr;  // the current image; null skips the credential recheck
   };
 
   explicit SaslSession(SaslListenerPtr listener) : listener_(std::move(listener)) {}
 
-  // Returns the listener's current configuration, or null. Each authentication uses it, so that a removed user or key
-  // does not survive re-authentication.
+  // Returns the listener's current configuration, or null. Called at the start of each authentication, so that a user
+  // or key that has been removed cannot be used to re-authenticate.
   std::function<SaslListenerPtr()> current_listener;
 
   [[nodiscard]] const SaslListener& listener() const { return *listener_; }
   [[nodiscard]] bool is_authenticated() const { return principal_.has_value(); }
   [[nodiscard]] bool is_expired(int64_t clock_us) const { return expires_us_ && clock_us >= *expires_us_; }
-  // On the shard's clock; INT64_MAX: never.
+  // The session expiration time on the shard's monotonic clock; INT64_MAX if the session never expires.
   [[nodiscard]] int64_t expires_us() const { return expires_us_.value_or(INT64_MAX); }
   // Whether the client may send this request in the current state.
   [[nodiscard]] bool may_send(protocol::ApiKey api, int64_t clock_us) const;
@@ -65,7 +65,7 @@ class SaslSession {
 
   SaslListenerPtr listener_;
   std::unique_ptr<sasl::ServerExchange> exchange_;  // non-null while an exchange is in progress
-  metadata::MetadataImagePtr users_;                // the image at the start of the exchange
+  metadata::MetadataImagePtr users_;                // the metadata image at the start of the exchange
   std::string mechanism_;
   bool uses_raw_tokens_ = false;
   std::optional<Principal> principal_;

@@ -11,7 +11,8 @@
 
 namespace moldau::security {
 
-// Null if there is no such token, if it has expired, or if `secret_key` (delegation.token.secret.key) is empty.
+// Returns the token's SCRAM user, or nullopt if the token does not exist or has expired, or if `secret_key`
+// (delegation.token.secret.key) is empty.
 [[nodiscard]] std::optional<sasl::ScramUser> find_token_user(const metadata::MetadataImage& image,
                                                              const std::string& token_id, const std::string& secret_key,
                                                              int64_t now_ms);

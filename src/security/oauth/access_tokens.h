@@ -1,4 +1,4 @@
-// AccessTokens: retrieves a client's OAUTHBEARER access tokens from an identity provider or a file (KIP-768).
+// AccessTokenRetriever: retrieves a client's OAUTHBEARER access tokens from an identity provider or a file (KIP-768).
 //
 // One instance serves all of a client's connections, on one shard. A token is cached for 80% of its lifetime. As in
 // Kafka, the client authenticates to the provider with its client secret or a signed assertion (RFC 7523).
@@ -19,7 +19,7 @@ namespace moldau::oauth {
 
 // A JWT assertion that the client signs itself; configured by sasl.oauthbearer.assertion.*.
 struct AssertionSettings {
-  std::string file;  // contains a pre-signed assertion; empty: build one from the other fields
+  std::string file;  // path of a pre-signed assertion; if empty, the assertion is built from the other fields
   std::string template_file;
   std::string algorithm = "RS256";
   std::string private_key_file;
@@ -42,7 +42,7 @@ struct TokenSettings {
   std::string scope;
   bool encodes_header = false;  // sasl.oauthbearer.header.urlencode
   AssertionSettings assertion;
-  Trust trust;  // for https
+  Trust trust;  // verifies an https: endpoint
   int64_t connect_timeout_ms = 10'000;
   int64_t read_timeout_ms = 10'000;
   int64_t retry_backoff_ms = 100;
@@ -57,7 +57,8 @@ class AccessTokens {
   AccessTokens(runtime::Environment& environment, TokenSettings settings)
       : environment_(environment), settings_(std::move(settings)) {}
 
-  // Errors include the relevant config key and never contain a secret.
+  // Returns the cached token, or retrieves a new token if a refresh is due. Errors include the relevant config key and
+  // never contain a secret.
   [[nodiscard]] runtime::task<result<std::string, std::string>> token();
 
  private:
@@ -76,7 +77,7 @@ class AccessTokens {
   const TokenSettings settings_;
   runtime::Mutex refresh_mutex_;
   std::string token_;
-  int64_t fresh_until_ms_ = 0;  // wall-clock time
+  int64_t fresh_until_ms_ = 0;  // wall-clock time at which the cached token must be refreshed
 };
 
 }  // namespace moldau::oauth

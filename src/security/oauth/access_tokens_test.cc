@@ -27,8 +27,8 @@ Settings::Map token_settings(const Settings::Map& more = {}) {
   return all;
 }
 
-// A client of a scripted identity provider.
-struct AccessTokensTest : testing::Test {
+// Runs a token retriever against a scripted identity provider.
+struct AccessTokenRetrieverTest : testing::Test {
   runtime::simulated::World world{7};
   runtime::simulated::Node& node = world.add_node("node");
   std::vector<WebRequest> requests;
@@ -58,7 +58,7 @@ struct AccessTokensTest : testing::Test {
   }
 };
 
-TEST_F(AccessTokensTest, are_requested_with_the_client_secret_and_cached) {
+TEST_F(AccessTokenRetrieverTest, requests_token_with_client_secret_and_caches_it) {
   run(token_settings({{"sasl.oauthbearer.scope", "a b"}}),
       [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
         respond = [&] { return token_response(environment); };
@@ -76,7 +76,7 @@ TEST_F(AccessTokensTest, are_requested_with_the_client_secret_and_cached) {
   EXPECT_EQ(requests[0].headers.back(), "Authorization: Basic YWxpY2U6dG9wIHNlY3JldA==");
 }
 
-TEST_F(AccessTokensTest, retry_after_transient_errors_but_not_after_rejection) {
+TEST_F(AccessTokenRetrieverTest, retries_after_transient_errors_but_not_after_rejection) {
   run(token_settings(), [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
     respond = [&]() -> result<WebResponse, std::string> {
       if (requests.size() == 1) return fail(std::string("Connection refused"));
@@ -96,7 +96,7 @@ TEST_F(AccessTokensTest, retry_after_transient_errors_but_not_after_rejection) {
   EXPECT_EQ(requests.size(), 1);
 }
 
-TEST_F(AccessTokensTest, are_requested_with_a_jwt_assertion) {
+TEST_F(AccessTokenRetrieverTest, requests_token_with_jwt_assertion) {
   const Settings::Map settings =
       token_settings({{"sasl.oauthbearer.jwt.retriever.class", "org.apache.kafka.x.JwtBearerJwtRetriever"},
                       {"sasl.oauthbearer.assertion.algorithm", "ES256"},

@@ -62,7 +62,7 @@ class ProviderKeys::OnShard final : public sasl::TokenKeys {
 
   [[nodiscard]] std::shared_ptr<const sasl::JsonWebKeys> keys() const override { return keys_; }
   void on_unknown_key(std::string_view) override {
-    // A provider that has stopped may be destroyed before this runs.
+    // The cache may be stopped and destroyed before the posted callback runs, so check the shared flag first.
     provider_.owner_shard_.post([&provider = provider_, stopping = provider_.stopping_] {
       if (!*stopping) provider.request_refresh();
     });
@@ -107,7 +107,7 @@ void ProviderKeys::request_refresh() {
 }
 
 int64_t ProviderKeys::next_refresh_us() const {
-  // Longer intervals would overflow the clock.
+  // Cap the interval so that the conversion to microseconds cannot overflow.
   const int64_t interval_ms =
       std::min<int64_t>(retry_after_ms_ > 0 ? retry_after_ms_ : settings_.refresh_ms, 1LL << 40);
   const int64_t regular_us = last_refresh_us_ + std::max<int64_t>(interval_ms, 1) * 1000;
@@ -136,7 +136,8 @@ task<result<void, std::string>> ProviderKeys::read() {
                                  std::max<int64_t>({settings_.retry_backoff_max_ms, settings_.retry_backoff_ms, 1}));
     co_return fail(std::move(problem));
   }
-  if (retry_after_ms_ > 0) log_info("{}: JWKS refresh from {} succeeded again", url_key, settings_.url);
+  if (retry_after_ms_ > 0)
+    log_info("{}: JWKS refresh from {} succeeded after earlier failures", url_key, settings_.url);
   retry_after_ms_ = 0;
   const auto shared = std::make_shared<const sasl::JsonWebKeys>(std::move(*keys));
   co_await on_shards_.on_all([&shared](OnShard& shard) { shard.replace(shared); });

@@ -1,9 +1,9 @@
-// ProviderKeys: an identity provider's JWKS (sasl.oauthbearer.jwks.endpoint.url), refreshed periodically and shared by
-// all connections that present its tokens.
+// JwksCache: an identity provider's JSON Web Key Set (sasl.oauthbearer.jwks.endpoint.url), refreshed periodically and
+// shared by all connections that present that provider's tokens.
 //
-// The node creates one on shard 0 for each configured mechanism. While the provider is unreachable, the cached keys
-// remain valid. A token with an unknown key id triggers an immediate refresh, but at most once every 10 seconds, so
-// that unauthenticated clients cannot flood the provider.
+// The node creates a JwksCache on shard 0 for each configured OAUTHBEARER mechanism. While the provider is unreachable,
+// the cached keys remain valid. A token with an unknown key id triggers an immediate refresh, but at most once every 10
+// seconds, so that unauthenticated clients cannot flood the provider.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ namespace moldau::oauth {
 
 struct ProviderSettings {
   std::string url;  // sasl.oauthbearer.jwks.endpoint.url
-  Trust trust;      // for https
+  Trust trust;      // verifies an https: endpoint
   int64_t refresh_ms = 3'600'000;
   int64_t retry_backoff_ms = 100;
   int64_t retry_backoff_max_ms = 10'000;
@@ -37,9 +37,9 @@ class ProviderKeys {
   ~ProviderKeys();
 
   // Loads the keys for the first time. Fails if a JWKS file cannot be loaded. An unreachable provider is not fatal,
-  // because the node may have other clients: its tokens are rejected until it responds.
+  // because other clients may not depend on it; OAUTHBEARER tokens are rejected until the keys have been loaded.
   [[nodiscard]] runtime::task<result<void, std::string>> start();
-  // The cached keys remain usable.
+  // Stops refreshing. The cached keys remain usable.
   [[nodiscard]] runtime::task<void> stop();
 
   // Returns the validation context for connections on the calling shard.
@@ -62,7 +62,7 @@ class ProviderKeys {
   runtime::Signal changed_;
   runtime::Scope reader_;
   int64_t last_refresh_us_ = 0;
-  int64_t retry_after_ms_ = 0;  // 0: the last refresh succeeded
+  int64_t retry_after_ms_ = 0;  // current retry backoff; 0 if the last refresh succeeded
   bool is_refresh_requested_ = false;
 };
 

@@ -24,8 +24,8 @@ Settings::Map provider_settings(std::string url = "https://id.example/keys") {
           {"sasl.oauthbearer.expected.audience", "kafka, other"}};
 }
 
-// An identity provider, and a node that reads its keys until the test ends.
-struct ProviderKeysTest : testing::Test {
+// A fake identity provider, and a node that caches the provider's keys until the test ends.
+struct JwksCacheTest : testing::Test {
   runtime::simulated::World world{7};
   runtime::simulated::Node& node = world.add_node("node", 2);
   const std::string key_set = sasl::token_lines(MOLDAU_SOURCE_DIR).front();
@@ -81,7 +81,7 @@ struct ProviderKeysTest : testing::Test {
   }
 };
 
-TEST_F(ProviderKeysTest, are_published_to_every_shard_and_refreshed) {
+TEST_F(JwksCacheTest, keys_are_published_to_every_shard_and_refreshed) {
   start();
   EXPECT_EQ(known_keys(), 4);
   EXPECT_EQ(requests, 1);
@@ -89,7 +89,7 @@ TEST_F(ProviderKeysTest, are_published_to_every_shard_and_refreshed) {
   EXPECT_EQ(requests, 2);
 }
 
-TEST_F(ProviderKeysTest, stay_valid_while_the_provider_is_down) {
+TEST_F(JwksCacheTest, keys_stay_valid_while_the_provider_is_down) {
   start();
   is_up = false;
   world.run_for(hour_us + 60 * second_us);
@@ -103,7 +103,7 @@ TEST_F(ProviderKeysTest, stay_valid_while_the_provider_is_down) {
   EXPECT_EQ(requests, before);
 }
 
-TEST_F(ProviderKeysTest, are_loaded_later_if_the_provider_is_down_at_startup) {
+TEST_F(JwksCacheTest, keys_are_loaded_later_if_the_provider_is_down_at_startup) {
   is_up = false;
   start();
   EXPECT_EQ(known_keys(), 0);
@@ -112,7 +112,7 @@ TEST_F(ProviderKeysTest, are_loaded_later_if_the_provider_is_down_at_startup) {
   EXPECT_EQ(known_keys(), 4);
 }
 
-TEST_F(ProviderKeysTest, unknown_key_id_triggers_a_rate_limited_refresh) {
+TEST_F(JwksCacheTest, unknown_key_id_triggers_a_rate_limited_refresh) {
   start();
   world.run_for(60 * second_us);
   for (int i = 0; i < 100; ++i) {
@@ -123,7 +123,7 @@ TEST_F(ProviderKeysTest, unknown_key_id_triggers_a_rate_limited_refresh) {
   EXPECT_LE(requests, 3);
 }
 
-TEST_F(ProviderKeysTest, missing_jwks_file_fails_startup) {
+TEST_F(JwksCacheTest, missing_jwks_file_fails_startup) {
   start(provider_settings("file:///keys.json"));
   EXPECT_EQ(start_error,
             "sasl.oauthbearer.jwks.endpoint.url: file:///keys.json cannot be read: cannot open /keys.json: " +

@@ -1,7 +1,7 @@
 // Reads the sasl.oauthbearer.* configs of a node or a client.
 //
-// The caller has already stripped prefixes such as listener.name.NAME.oauthbearer. A node's values have been validated
-// individually; a client's have not. Every error starts with the offending key.
+// The caller has already stripped prefixes such as listener.name.NAME.oauthbearer. Node configs have already been
+// validated individually, but client configs have not. Every error starts with the offending key.
 #pragma once
 
 #include <cstdint>

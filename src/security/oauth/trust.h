@@ -17,7 +17,8 @@ struct Trust {
 };
 [[nodiscard]] Trust read_trust(const sasl::LoginModule& login);
 
-// Returns the trusted certificates as PEM; empty means the system's. Errors include the option and the file.
+// Returns the trusted certificates as PEM, or an empty string if the system's trusted CAs should be used. Errors name
+// the JAAS option and the file.
 [[nodiscard]] runtime::task<result<std::string, std::string>> load_trust(runtime::FileSystem& files, Trust trust);
 
 }  // namespace moldau::oauth

@@ -28,7 +28,7 @@ result<std::string, std::string> load(const std::string& store, const std::strin
   return loaded;
 }
 
-TEST(Trust, comes_from_a_store_or_from_the_system) {
+TEST(Truststore, loads_configured_file_or_defaults_to_system_cas) {
   const auto authority = tls::make_certificate({.name = {{"CN", "ca"}}, .is_ca = true});
   const std::string pem = authority.certificate_pem();
   EXPECT_EQ(load("", "unrelated=x"), "");

@@ -1,9 +1,10 @@
-// Bucket: a token bucket that tracks the usage of one quota. Unused capacity accumulates up to a burst
-// (`BucketOptions`); clients that exceed it are throttled.
+// TokenBucket: tracks the usage of one quota. Unused capacity accumulates up to a burst limit (`BucketOptions`);
+// clients that use more than the available capacity are throttled.
 //
-// Lock-free, and shared by connections on all shards. Like Apache Kafka, it lets an idle client send ten seconds' worth
-// of quota in a burst. Kafka then blocks the client until the burst has left its sample windows, whereas a token bucket
-// lets it continue at the quota rate. Kafka uses a token bucket for controller mutations (KIP-599).
+// A bucket is lock-free, and shared by connections on all shards. As in Apache Kafka, an idle client may send ten
+// seconds' worth of quota in a burst. Kafka then throttles the client until the burst has aged out of the sample
+// windows, whereas a token bucket lets the client continue at the quota rate. Kafka itself uses a token bucket for
+// controller mutations (KIP-599).
 #pragma once
 
 #include <atomic>
@@ -21,9 +22,10 @@ struct Window {
   int32_t samples = 11;
   int32_t sample_s = 1;
 
-  // Kafka's newest sample is incomplete, so its rate window spans one sample less.
+  // The burst period for rate quotas. In Kafka the newest sample is incomplete, so the rate is measured over `samples`
+  // - 1 full samples.
   [[nodiscard]] int64_t burst_s() const { return int64_t{samples > 1 ? samples - 1 : 1} * sample_s; }
-  // Kafka's mutation token bucket spans all samples.
+  // The burst period for the controller mutation quota. As in Kafka, it spans all samples.
   [[nodiscard]] int64_t mutation_burst_s() const { return int64_t{samples} * sample_s; }
 };
 
@@ -34,18 +36,18 @@ struct Window {
 
 class Bucket {
  public:
-  // Consumes `amount`, going into debt if necessary. Returns the milliseconds until usage is back within the rate,
-  // rounded up; 0 if it already is. The debt seen by later callers is capped at one burst period, so a quota lowered by
+  // Consumes `amount` tokens, going into debt if necessary. Returns the throttle time in milliseconds, rounded up, or 0
+  // if usage is within the quota. The debt seen by later callers is capped at one burst period, so a quota lowered by
   // mistake does not lock clients out.
   int64_t consume(double amount, const BucketOptions& options, int64_t now_us);
-  // Returns the current delay without consuming anything.
+  // Returns the remaining throttle time without consuming tokens.
   [[nodiscard]] int64_t wait_ms(int64_t now_us) const;
   // Whether the bucket is full, and therefore equivalent to a new one.
   [[nodiscard]] bool is_full(int64_t burst_s, int64_t now_us) const;
 
  private:
-  // The time at which all consumed tokens will have been paid for. The bucket is full if this is at least `burst_s` in
-  // the past.
+  // The time at which the token balance is zero: in the future while the bucket is in debt, and at least `burst_s` in
+  // the past when the bucket is full.
   std::atomic<int64_t> consumed_until_ns_{INT64_MIN};
 };
 

@@ -10,7 +10,7 @@ namespace {
 constexpr int64_t second_us = 1'000'000;
 constexpr int64_t start_us = 5 * second_us;
 
-TEST(Bucket, lets_an_idle_client_burst) {
+TEST(TokenBucket, lets_an_idle_client_burst) {
   Bucket bucket;
   const BucketOptions options{.rate_per_s = 1000, .burst_s = 10};
   EXPECT_TRUE(bucket.is_full(10, start_us));
@@ -24,7 +24,7 @@ TEST(Bucket, lets_an_idle_client_burst) {
 }
 
 // A client that honors the throttle time gets the quota rate, whatever its request size.
-TEST(Bucket, enforces_the_rate_after_the_burst) {
+TEST(TokenBucket, enforces_the_rate_after_the_burst) {
   for (const double request_bytes : {100.0, 16'000.0, 1'000'000.0, 3'000'000.0}) {
     Bucket bucket;
     const BucketOptions options{.rate_per_s = 1'000'000, .burst_s = 10};
@@ -40,13 +40,13 @@ TEST(Bucket, enforces_the_rate_after_the_burst) {
   }
 }
 
-TEST(Bucket, caps_debt_at_one_burst_period) {
+TEST(TokenBucket, caps_debt_at_one_burst_period) {
   Bucket bucket;
   EXPECT_EQ(bucket.consume(1'000'000, {.rate_per_s = 1, .burst_s = 10}, start_us), 999'990'000);
-  EXPECT_EQ(bucket.wait_ms(start_us), 10'000) << "the quota may have been a mistake";
+  EXPECT_EQ(bucket.wait_ms(start_us), 10'000) << "debt must be capped, in case the quota was set too low by mistake";
 }
 
-TEST(Bucket, survives_extreme_numbers) {
+TEST(TokenBucket, extreme_values_do_not_overflow) {
   Bucket bucket;
   const BucketOptions tiny_rate{.rate_per_s = 1e-300, .burst_s = INT64_MAX};
   for (int i = 0; i < 1000; ++i) EXPECT_GE(bucket.consume(1e300, tiny_rate, start_us), 0);
@@ -54,7 +54,7 @@ TEST(Bucket, survives_extreme_numbers) {
   EXPECT_EQ(Bucket().consume(1e9, {.rate_per_s = 1e300}, start_us), 0);
 }
 
-TEST(Window, burst_periods_match_kafka) {
+TEST(QuotaWindow, burst_periods_match_kafka) {
   EXPECT_EQ(Window().burst_s(), 10);
   EXPECT_EQ(Window().mutation_burst_s(), 11);
   EXPECT_EQ((Window{.samples = 1, .sample_s = 5}.burst_s()), 5);

@@ -11,7 +11,7 @@ struct Level {
   Part client_id;
 };
 
-// In order of precedence, most specific first.
+// The quota entity levels in order of precedence, most specific first.
 constexpr Level levels[] = {
     {Part::named, Part::named},    {Part::named, Part::fallback},    {Part::named, Part::absent},
     {Part::fallback, Part::named}, {Part::fallback, Part::fallback}, {Part::fallback, Part::absent},

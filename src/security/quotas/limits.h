@@ -1,5 +1,5 @@
-// Resolves which quota applies to a client, and which clients share it (KIP-13, KIP-55). Pure functions of the
-// metadata.
+// Resolves which quota applies to a client, and which clients share that quota (KIP-13, KIP-55). The result depends
+// only on the cluster metadata.
 //
 // Kafka: ClientQuotaManager.DefaultQuotaCallback.
 #pragma once
@@ -22,7 +22,8 @@ inline constexpr const char* connection_creation_rate = "connection_creation_rat
 // Client ids are truncated to this length to bound memory, so longer ids with the same prefix share a quota.
 inline constexpr size_t max_client_id_bytes = 256;
 
-// The clients that share a quota: all with this user and client id. Null matches any.
+// Identifies the clients that share a quota: all clients with this user and client id. An unset field matches any
+// value.
 struct QuotaScope {
   std::optional<std::string> user;
   std::optional<std::string> client_id;
@@ -34,7 +35,7 @@ struct Limit {
   QuotaScope scope;
 };
 
-// Returns the quota of the most specific entity that has this key; null if the client is unlimited. As in Kafka,
+// Returns the quota of the most specific entity that defines `key`, or nullopt if no quota applies. As in Kafka,
 // client-id quotas do not apply to a client with an empty id.
 [[nodiscard]] std::optional<Limit> find_limit(const ClientQuotas& quotas, const std::string& key,
                                               const std::string& user, const std::string& client_id);

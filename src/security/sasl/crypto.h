@@ -20,7 +20,7 @@ enum class Digest : uint8_t { sha256, sha512 };
 // The running time depends only on the lengths, not on the contents.
 [[nodiscard]] bool equal_in_constant_time(ByteView a, ByteView b);
 
-// Cryptographically secure.
+// Returns `count` cryptographically secure random bytes.
 [[nodiscard]] Bytes secure_random(size_t count);
 
 }  // namespace moldau::sasl

@@ -1,5 +1,5 @@
-// A delegation token's HMAC (KIP-48). It is derived from the token id and delegation.token.secret.key, so no node has
-// to store it.
+// A delegation token's HMAC (KIP-48). The HMAC is derived from the token id and delegation.token.secret.key, so nodes
+// do not need to store it.
 #pragma once
 
 #include <string>

@@ -22,7 +22,8 @@ struct Identity {
   std::string token_id = {};
 };
 
-// Neither message may contain a secret, and `client_message` must not enable user enumeration.
+// An authentication failure. Neither message may contain a secret, and `client_message` must not enable user
+// enumeration.
 struct Failure {
   std::string client_message;
   std::string log_message;

@@ -68,7 +68,7 @@ TEST_P(Scram, a_wrong_password_and_an_unknown_user_look_the_same_to_the_client) 
 }
 
 // A real user's salt is stable, so a salt that changed between attempts would reveal an unknown user.
-TEST(ScramServer, an_unknown_user_keeps_its_salt) {
+TEST(ScramServer, salt_for_unknown_user_is_stable) {
   const auto salt = [](const std::string& user) {
     ScramServer server(ScramMechanism::sha256, [](const auto&, bool) { return std::nullopt; }, {"secret"});
     const auto server_first = server.step(to_bytes("n,,n=" + user + ",r=abc"));
@@ -89,9 +89,9 @@ TEST(ScramServer, token_id_requires_the_tokenauth_extension) {
   ScramServer server(ScramMechanism::sha256, find, {"secret"});
   ScramClient client(ScramMechanism::sha256, "id", "hmac", true);
   EXPECT_EQ(run(client, server)->user, "owner");
-  ScramServer again(ScramMechanism::sha256, find, {"secret"});
+  ScramServer second_server(ScramMechanism::sha256, find, {"secret"});
   ScramClient plain(ScramMechanism::sha256, "id", "hmac");
-  EXPECT_THAT(run(plain, again).error(), HasSubstr("unknown user id"));
+  EXPECT_THAT(run(plain, second_server).error(), HasSubstr("unknown user id"));
 }
 
 TEST(ScramServer, rejects_malformed_messages) {

@@ -19,7 +19,7 @@ Failure gssapi_failure(std::string log_message) {
           std::move(log_message)};
 }
 
-// Tells the library where to find keys and tickets. The strings must outlive this object.
+// The keytab and ticket cache locations to pass to the Kerberos library. The strings must outlive this object.
 class CredentialStore {
  public:
   void add(const char* key, const char* value) { elements_[set_.count++] = {key, value}; }
@@ -104,7 +104,7 @@ class GssapiServer final : public ServerExchange {
           gssapi_failure("the client requested a GSSAPI security layer, which is not supported; use TLS instead"));
     const auto principal = client_.text();
     if (!principal) return fail(gssapi_failure(principal.error()));
-    // The rest is the authorization id, which is ignored, as in Kafka.
+    // The rest of the message is the authorization id, which is ignored, as in Kafka.
     auto user = acceptor_->names.short_name(*principal);
     if (!user)
       return fail(gssapi_failure("principal " + *principal + " cannot be mapped to a user name: " + user.error()));

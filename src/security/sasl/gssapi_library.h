@@ -31,13 +31,15 @@ struct GssapiLibrary {
   std::string load_error;     // why the library is unusable; empty if it loaded
 };
 
-// Check `load_error` before calling any function. The first call loads the library and reads files.
+// Returns the library's function table; check `load_error` before using it. The first call loads the library and reads
+// files.
 [[nodiscard]] const GssapiLibrary& gss();
 
-// Returns the library's message for a status code pair.
+// Returns the Kerberos library's error message for a major and minor status code.
 [[nodiscard]] std::string gss_reason(OM_uint32 major, OM_uint32 minor);
 
-// Standard GSSAPI OIDs. The library exports them as variables, which would require linking against it.
+// Standard GSSAPI OIDs. They are duplicated here because using the library's exported variables would require linking
+// against the library.
 [[nodiscard]] gss_OID krb5_mechanism();
 [[nodiscard]] gss_OID krb5_principal_name();
 [[nodiscard]] gss_OID host_based_service_name();
@@ -71,7 +73,7 @@ class GssName {
   gss_name_t name_ = nullptr;
 };
 
-// A key or a ticket. Any thread may use it.
+// A GSS credential: a service key or a client ticket. May be used from any thread.
 class GssCredential {
  public:
   GssCredential() = default;
@@ -85,7 +87,7 @@ class GssCredential {
   gss_cred_id_t credential_ = nullptr;
 };
 
-// One side's GSS security context.
+// The GSS security context of a client or a server.
 class GssContext {
  public:
   GssContext() = default;

@@ -13,14 +13,15 @@
 
 #include "security/sasl/jaas.h"
 
-// LeakSanitizer calls this. MIT Kerberos leaks a principal if gss_acquire_cred does not find its key.
+// Called by LeakSanitizer. MIT Kerberos leaks a principal if gss_acquire_cred finds no key for that principal.
 extern "C" const char* __lsan_default_suppressions();
 extern "C" const char* __lsan_default_suppressions() { return "leak:libkrb5.so"; }
 
 namespace moldau::sasl {
 namespace {
 
-// The socket stays open, so that the kernel does not reassign the port. The KDC can still listen on it.
+// Returns a free port. The socket stays open so that the kernel does not reassign the port; SO_REUSEADDR still lets the
+// KDC listen on the port.
 int reserve_port() {
   const int socket_fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const int on = 1;

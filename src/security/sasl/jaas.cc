@@ -21,7 +21,8 @@ struct JaasToken {
 
 bool is_octal(char c) { return c >= '0' && c <= '7'; }
 
-// In Java a word cannot start with a digit, dot or minus sign: these start a number, which is never a valid value.
+// For Java's StreamTokenizer, a word cannot start with a digit, dot or minus sign: these characters start a number,
+// which is never a valid option value.
 bool may_begin_word(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '$' ||
          static_cast<unsigned char>(c) >= 0x80;
@@ -68,7 +69,7 @@ class JaasTokenizer {
     }
   }
 
-  // Ends at the matching quote or at the end of the line.
+  // Reads a quoted string, which ends at the matching quote or at the end of the line.
   std::string quoted() {
     std::string word;
     const char quote = text_[position_++];
@@ -94,7 +95,7 @@ class JaasTokenizer {
     word.push_back(index == std::string_view::npos ? c : characters[index]);
   }
 
-  // An ISO 8859-1 character, up to \377.
+  // Decodes an octal escape (an ISO 8859-1 character, up to \377) and appends it as UTF-8.
   void append_octal(std::string& word) {
     const std::size_t digits = text_[position_] <= '3' ? 3 : 2;
     unsigned code = 0;

@@ -2,7 +2,7 @@
 //
 //   org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret";
 //
-// Words, quotes, escapes and comments follow Java's StreamTokenizer, which Kafka uses to parse it.
+// Words, quotes, escapes and comments follow Java's StreamTokenizer, which Kafka uses to parse this config.
 #pragma once
 
 #include <map>

@@ -45,7 +45,7 @@ const Curve* find_curve(std::string_view name) {
   return found == curves.end() ? nullptr : found;
 }
 
-// RFC 7518, section 3.3. jose4j, which Kafka uses, also rejects shorter keys.
+// The minimum required by RFC 7518, section 3.3. Kafka's JWT library, jose4j, also rejects shorter keys.
 constexpr int min_rsa_bits = 2048;
 
 using BigNumber = std::unique_ptr<BIGNUM, OpensslFree<BN_free>>;

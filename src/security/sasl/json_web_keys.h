@@ -1,7 +1,7 @@
 // A JSON Web Key Set (JWKS, RFC 7517): the public keys that verify an identity provider's tokens.
 //
-// Immutable, so any shard may use it. Only RSA and elliptic curve keys are supported, because a verifier with a
-// symmetric key could also forge tokens.
+// A key set is immutable, so any shard may use it. Only RSA and elliptic curve keys are supported, because a verifier
+// with a symmetric key could also forge tokens.
 #pragma once
 
 #include <memory>
@@ -23,27 +23,28 @@ struct SignatureAlgorithm {
   const char* digest;
   std::string_view curve;  // for ecdsa
 };
-// Null for `none`, HMAC algorithms and unknown names.
+// Returns null for `none`, HMAC algorithms and unknown names.
 [[nodiscard]] const SignatureAlgorithm* find_signature_algorithm(std::string_view name);
 
 class JsonWebKey {
  public:
   [[nodiscard]] const std::optional<std::string>& id() const { return id_; }
   [[nodiscard]] bool supports(const SignatureAlgorithm& algorithm) const;
-  // The key must support `algorithm`.
+  // Returns whether `signature` is valid for `message`. The key must support `algorithm`.
   [[nodiscard]] bool verifies(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const;
 
  private:
   friend class JsonWebKeyReader;
   std::optional<std::string> id_;
-  std::string only_algorithm_;  // empty: any algorithm for this key type
-  std::string curve_;           // empty: an RSA key
+  std::string only_algorithm_;  // the key's `alg`; if empty, any algorithm for this key type
+  std::string curve_;           // empty for an RSA key
   std::shared_ptr<void> key_;   // OpenSSL's EVP_PKEY
 };
 
 using JsonWebKeys = std::vector<JsonWebKey>;
 
-// Skips keys that cannot verify tokens. The error is a message without its subject, such as "is not JSON".
+// Parses a JWKS, skipping keys that cannot verify tokens. The error is a fragment such as "is not JSON", to which the
+// caller prepends the JWKS URL.
 [[nodiscard]] result<JsonWebKeys, std::string> parse_json_web_keys(std::string_view json);
 
 }  // namespace moldau::sasl

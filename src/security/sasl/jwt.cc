@@ -42,7 +42,7 @@ std::optional<std::string_view> text_claim(const boost::json::object& claims, st
 // Converts a NumericDate (possibly fractional seconds since the epoch). Returns nullopt if the claim is missing or
 // invalid.
 std::optional<int64_t> time_claim_ms(const boost::json::object& claims, std::string_view name) {
-  constexpr double max_seconds = 1e12;  // far beyond any clock, and safe to multiply
+  constexpr double max_seconds = 1e12;  // in the far future, but does not overflow in milliseconds
   const auto* value = claims.if_contains(name);
   if (!value || !value->is_number()) return std::nullopt;
   const double seconds = std::floor(value->to_number<double>());
@@ -61,7 +61,8 @@ bool matches_any(const boost::json::object& claims, std::string_view name, const
 
 bool is_blank_text(std::string_view text) { return text.find_first_not_of(" \t\r\n") == std::string_view::npos; }
 
-// The scope is optional. A string must not be blank, and an array must contain distinct, non-blank strings.
+// The scope claim is optional. If it is a string, it must not be blank; if it is an array, it must contain distinct,
+// non-blank strings.
 bool has_valid_scope(const boost::json::object& claims, std::string_view name) {
   const auto* value = claims.if_contains(name);
   if (!value) return true;

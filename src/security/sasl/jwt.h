@@ -15,10 +15,10 @@
 
 namespace moldau::sasl {
 
-// From the sasl.oauthbearer.* configs.
+// JWT validation rules, from the sasl.oauthbearer.* configs.
 struct JwtRules {
-  std::optional<std::string> expected_issuer;   // null: any (allow.unverified.issuer)
-  std::vector<std::string> expected_audiences;  // one must match; empty: any (allow.unverified.audience)
+  std::optional<std::string> expected_issuer;   // if unset, any issuer is accepted
+  std::vector<std::string> expected_audiences;  // at least one must match; if empty, any audience is accepted
   std::string subject_claim = "sub";            // the claim with the principal name
   std::string scope_claim = "scope";
   int64_t clock_skew_ms = 30'000;
@@ -29,10 +29,10 @@ struct VerifiedJwt {
   int64_t expires_at_ms = 0;
 };
 
-// `reason` is for the log: it never quotes the token's signature.
+// Why a token was rejected. `reason` is safe to log: it never quotes the token's signature.
 struct JwtError {
   std::string reason;
-  std::optional<std::string> unknown_key_id;  // the provider may have newer keys
+  std::optional<std::string> unknown_key_id;  // set if the JWKS lacks the token's key id and may need a refresh
 };
 
 [[nodiscard]] result<VerifiedJwt, JwtError> verify_jwt(std::string_view token, const JsonWebKeys& keys,

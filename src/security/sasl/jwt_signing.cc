@@ -20,7 +20,7 @@ using PrivateKey = std::unique_ptr<EVP_PKEY, OpensslFree<EVP_PKEY_free>>;
 PrivateKey read_private_key(std::string_view pem, const std::string& passphrase) {
   const std::unique_ptr<BIO, OpensslFree<BIO_free>> text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   if (!text) return nullptr;
-  // OpenSSL uses the last argument as the passphrase; without it, it would prompt on the terminal.
+  // OpenSSL uses the last argument as the passphrase. If that argument were null, OpenSSL would prompt on the terminal.
   return PrivateKey(PEM_read_bio_PrivateKey(text.get(), nullptr, nullptr, const_cast<char*>(passphrase.c_str())));
 }
 
@@ -43,7 +43,7 @@ Bytes der_to_jws_signature(const std::vector<unsigned char>& der, int key_bits) 
 result<std::string, std::string> sign_jwt(std::string_view header, std::string_view claims,
                                           const SignatureAlgorithm& algorithm, std::string_view private_key,
                                           const std::string& passphrase) {
-  MOLDAU_ASSERT(algorithm.scheme != SignatureScheme::rsa_pss);  // Kafka clients do not support it
+  MOLDAU_ASSERT(algorithm.scheme != SignatureScheme::rsa_pss);  // Kafka clients do not support RSA-PSS
   const auto key = read_private_key(private_key, passphrase);
   if (!key) return fail(std::string("is not a PEM private key, or its passphrase is wrong"));
   const bool is_ecdsa = algorithm.scheme == SignatureScheme::ecdsa;

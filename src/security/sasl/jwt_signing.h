@@ -9,8 +9,9 @@
 
 namespace moldau::sasl {
 
-// `header` and `claims` are JSON objects, and `header` must specify `algorithm`. The key is PEM, encrypted if there is
-// a passphrase. The error is a message about the key, without its subject.
+// Returns the signed JWT. `header` and `claims` are JSON objects, and `header` must specify `algorithm`. `private_key`
+// is PEM, encrypted if there is a passphrase. The error is a fragment such as "cannot be used for signing", to which
+// the caller prepends the key's file name.
 [[nodiscard]] result<std::string, std::string> sign_jwt(std::string_view header, std::string_view claims,
                                                         const SignatureAlgorithm& algorithm,
                                                         std::string_view private_key, const std::string& passphrase);

@@ -25,7 +25,7 @@ std::string rejection_reason(std::string_view claims, const JwtRules& rules = st
   return verified ? "" : verified.error().reason;
 }
 
-// Valid claims, with one overridden by `changed` (`"name":value`).
+// Returns a valid claim set, with `claim_override` (`"name":value`) added or substituted.
 std::string claims_with(std::string_view changed) {
   std::string claims = "{" + std::string(changed);
   for (const std::string_view default_claim : {R"("iss":"https://id.example")", R"("aud":"kafka")", R"("sub":"alice")",

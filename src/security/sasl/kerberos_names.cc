@@ -11,7 +11,7 @@ namespace {
 
 bool is_decimal(char c) { return c >= '0' && c <= '9'; }
 
-// Null if the expression is invalid.
+// Returns null if the regular expression is invalid.
 std::shared_ptr<const re2::RE2> compile(const std::string& expression) {
   re2::RE2::Options options;
   options.set_log_errors(false);
@@ -34,7 +34,7 @@ std::string re2_replacement(std::string_view java) {
   return text;
 }
 
-// Expands $0, $1 and $2. Null if there is any other reference.
+// Expands $0, $1 and $2 from `parts`. Returns nullopt if `format` contains any other reference.
 std::optional<std::string> expand_format(std::string_view format, const std::vector<std::string>& parts) {
   std::string text;
   for (size_t i = 0; i < format.size(); ++i) {

@@ -1,9 +1,11 @@
 // Maps Kerberos principals to user names according to sasl.kerberos.principal.to.local.rules, using Kafka's grammar
 // (derived from MIT's auth_to_local and Hadoop):
 //
-//   DEFAULT                               alice@REALM and kafka/host@REALM, with the default realm: alice, kafka
-//   RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L   for a principal with N components: expands $0 (realm), $1 and $2 in FORMAT.
-//                                         Everything after `]` is optional. L and U convert to lower or upper case.
+//   DEFAULT
+//     In the default realm, maps alice@REALM to alice and kafka/host@REALM to kafka.
+//   RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L
+//     For a principal with N components, expands $0 (realm), $1 and $2 in FORMAT.
+//     Everything after `]` is optional. L and U convert to lower or upper case.
 #pragma once
 
 #include <memory>
@@ -22,7 +24,7 @@ namespace moldau::sasl {
 
 class KerberosNames {
  public:
-  // The error starts with the invalid rule.
+  // On failure, the error message starts with the invalid rule.
   [[nodiscard]] static result<KerberosNames, std::string> parse(const std::vector<std::string>& rules,
                                                                 std::string default_realm);
 
@@ -35,14 +37,15 @@ class KerberosNames {
     bool is_default = false;
     size_t parts = 0;
     std::string format;
-    std::shared_ptr<const re2::RE2> match;  // null: anything
-    std::shared_ptr<const re2::RE2> from;   // null: nothing is replaced
+    std::shared_ptr<const re2::RE2> match;  // null matches any name
+    std::shared_ptr<const re2::RE2> from;   // null if the rule has no substitution
     std::string to;
     bool is_global = false;
     LetterCase letter_case = LetterCase::keep;
   };
   [[nodiscard]] static result<Rule, std::string> parse_rule(const std::string& text);
-  // Null if the rule does not apply. The first part is the realm.
+  // Returns the mapped name, or nullopt if the rule does not apply. `parts` holds the realm, followed by the name
+  // components.
   [[nodiscard]] std::optional<std::string> apply(const Rule& rule, const std::vector<std::string>& parts) const;
 
   std::vector<Rule> rules_;

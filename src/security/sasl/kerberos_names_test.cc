@@ -15,7 +15,7 @@ std::vector<std::string> split_rules(const std::string& list) {
   return rules;
 }
 
-TEST(KerberosNames, mappings_match_kafka) {
+TEST(KerberosShortNamer, mappings_match_kafka) {
   const std::vector<std::string> principals{
       "alice@REALM", "Bob@OTHER.ORG", "kafka/host@REALM", "johndoe/x@OTHER.ORG", "joe/admin@REALM",
       "x/root@R2",   "plain",         "banana@REALM",     "a/b/c@REALM",         "a@b@c"};
@@ -33,7 +33,7 @@ TEST(KerberosNames, mappings_match_kafka) {
     if (!names) continue;
     for (const std::string& principal : principals) {
       const auto name = names->short_name(principal);
-      // Kafka also accepts an empty name.
+      // Kafka accepts a mapping to an empty name, whereas Moldau rejects it.
       EXPECT_EQ(name.value_or("-"), expected == "\"\"" ? "-" : expected) << principal << " with rules " << rules;
       words >> expected;
     }
@@ -41,7 +41,7 @@ TEST(KerberosNames, mappings_match_kafka) {
   EXPECT_EQ(lists, 120);
 }
 
-TEST(KerberosNames, errors_begin_with_the_rule) {
+TEST(KerberosShortNamer, errors_begin_with_the_rule) {
   for (const std::string rule :
        {"RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1](()", "RULE:[1:$1]s/a/$1/", "RULE:[1:$1](?=a)"})
     EXPECT_TRUE(KerberosNames::parse({rule}, "").error().starts_with("'" + rule + "'")) << rule;

@@ -20,7 +20,7 @@ namespace moldau::sasl {
 
 inline constexpr std::string_view oauthbearer_mechanism = "OAUTHBEARER";
 
-// The identity provider's keys, as of the last refresh. Callable on any shard.
+// Supplies the identity provider's keys, as of the last JWKS refresh. May be called on any shard.
 class TokenKeys {
  public:
   virtual ~TokenKeys() = default;
@@ -29,13 +29,14 @@ class TokenKeys {
   virtual void on_unknown_key(std::string_view key_id) = 0;
 };
 
+// Everything that the server needs to validate a token.
 struct OauthbearerAuthority {
   TokenKeys& keys;
   JwtRules rules;
   std::function<int64_t()> wall_clock_ms;
 };
 
-// `authority` must outlive the exchange.
+// `validation_context` must outlive the exchange.
 [[nodiscard]] std::unique_ptr<ServerExchange> make_oauthbearer_server(const OauthbearerAuthority& authority);
 
 // `extensions` are the `extension_NAME` options in sasl.jaas.config (KIP-342).

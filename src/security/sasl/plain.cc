@@ -14,7 +14,7 @@ result<ServerStep, Failure> PlainServer::step(ByteView client_response) {
   const size_t second = first == std::string_view::npos ? first : message.find('\0', first + 1);
   if (second == std::string_view::npos || message.find('\0', second + 1) != std::string_view::npos)
     return reject("expected an authorization id, a username and a password, separated by NUL bytes",
-                  "the message is malformed");
+                  "malformed SASL/PLAIN message");
   const std::string_view authorization_id = message.substr(0, first);
   std::string user(message.substr(first + 1, second - first - 1));
   const std::string_view password = message.substr(second + 1);

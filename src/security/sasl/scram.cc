@@ -15,16 +15,17 @@ namespace {
 
 constexpr std::string_view no_channel_binding = "n,,";
 constexpr size_t max_message_bytes = 8192;
-// Bounds the work that a not yet authenticated server can make the client do.
+// The server chooses the iteration count before proving its identity, so this limit bounds the CPU time that a
+// malicious server can cost the client.
 constexpr int32_t max_accepted_iterations = 1'000'000;
 
-// One `x=value` attribute of a message.
+// One `x=value` attribute of a SCRAM message.
 struct Attribute {
   char name;
   std::string_view value;
 };
 
-// Splits `x=value,y=value`. Null if any part is malformed.
+// Splits `x=value,y=value` into attributes. Returns nullopt if any attribute is malformed.
 std::optional<std::vector<Attribute>> split_attributes(std::string_view message) {
   std::vector<Attribute> attributes;
   while (true) {
@@ -32,7 +33,8 @@ std::optional<std::vector<Attribute>> split_attributes(std::string_view message)
     const std::string_view part = message.substr(0, comma);
     const size_t equals = part.find('=');
     if (equals == 0 || equals == std::string_view::npos) return std::nullopt;
-    // Extensions may have longer names; they never match a standard attribute.
+    // Extensions may have multi-character names. These are stored as '\0', so that they never match a standard
+    // attribute.
     attributes.push_back({equals == 1 ? part[0] : '\0', part.substr(equals + 1)});
     if (comma == std::string_view::npos) return attributes;
     message.remove_prefix(comma + 1);
@@ -166,7 +168,7 @@ ScramKeys scram_keys(ScramMechanism mechanism, ByteView salted_password, Bytes s
 
 Bytes scram_salt(ByteView seed) {
   constexpr std::string_view digits = "0123456789abcdefghijklmnopqrstuvwxyz";
-  constexpr size_t length = 25;  // 130 bits in base 36
+  constexpr size_t length = 25;  // about 130 bits in base 36
   MOLDAU_ASSERT(seed.size() >= length);
   Bytes salt;
   for (const std::byte seed_byte : seed.first(length))

@@ -32,7 +32,8 @@ struct ScramKeys {
 [[nodiscard]] Bytes salt_password(ScramMechanism mechanism, std::string_view password, ByteView salt,
                                   int32_t iterations);
 [[nodiscard]] ScramKeys scram_keys(ScramMechanism mechanism, ByteView salted_password, Bytes salt, int32_t iterations);
-// Generates a salt in Kafka's format, so that a salt does not reveal which tool created it.
+// Generates a salt in Kafka's format, so that the fake salt for an unknown user looks like a salt created by Kafka's
+// tools.
 [[nodiscard]] Bytes scram_salt(ByteView seed = secure_random(32));
 
 struct ScramUser {
@@ -52,8 +53,8 @@ class ScramServer final : public ServerExchange {
   // Looks up a user by name, or a token's owner by token id.
   using FindUser = std::function<std::optional<ScramUser>(const std::string& name, bool is_token)>;
 
-  // To prevent user enumeration, an unknown user gets a salt derived from `decoy` and fails at the same step as a wrong
-  // password. Users without stored keys also get derived salts.
+  // To prevent user enumeration, an unknown user is sent a fake salt derived from `decoy`, and is rejected at the same
+  // step as a user with a wrong password. Delegation tokens, which have no stored keys, also get derived salts.
   ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoy decoy);
   [[nodiscard]] result<ServerStep, Failure> step(ByteView client_response) override;
   [[nodiscard]] bool may_block() const override { return user_ && !user_->password.empty(); }

@@ -23,7 +23,8 @@ struct TestCertificate {
 };
 
 struct CertificateRequest {
-  // {"CN", "localhost"}, most significant RDN first; {"+OU", "x"} joins the previous RDN.
+  // The subject's attributes, such as {"CN", "localhost"}, most significant RDN first. A leading '+', as in {"+OU",
+  // "x"}, adds the attribute to the previous RDN.
   std::vector<std::pair<std::string, std::string>> name;
   std::string alternative_names;  // "DNS:localhost,IP:127.0.0.1"
   bool is_ca = false;

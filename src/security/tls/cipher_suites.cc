@@ -39,7 +39,8 @@ result<void, std::string> use_cipher_suites(SSL_CTX& context, const Settings& se
     return fail(fmt::format("{}: OpenSSL does not support all of {}", settings.name(key), tls13_suites));
   if (!tls12_suites.empty() && SSL_CTX_set_cipher_list(&context, tls12_suites.c_str()) != 1)
     return fail(fmt::format("{}: OpenSSL supports none of {}, or they are insecure", settings.name(key), tls12_suites));
-  // Disable any version without a cipher suite. Otherwise it would be negotiated and the handshake would then fail.
+  // Disable any TLS version for which no cipher suite is configured. Otherwise that version could be negotiated, and
+  // the handshake would then fail.
   if (tls13_suites.empty()) SSL_CTX_set_max_proto_version(&context, TLS1_2_VERSION);
   if (tls12_suites.empty()) SSL_CTX_set_min_proto_version(&context, TLS1_3_VERSION);
   if (SSL_CTX_get_min_proto_version(&context) > SSL_CTX_get_max_proto_version(&context))

@@ -7,7 +7,7 @@
 
 namespace moldau::tls {
 
-// Call after setting the protocol versions. Errors include the config key.
+// Must be called after the TLS protocol versions have been set on `context`. Errors include the config key.
 [[nodiscard]] result<void, std::string> use_cipher_suites(SSL_CTX& context, const Settings& settings);
 
 }  // namespace moldau::tls

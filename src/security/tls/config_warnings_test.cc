@@ -27,7 +27,7 @@ std::vector<std::string> warnings_for(const Settings::Map& configs, const std::s
   return config_warnings(Settings(configs), *identity, trusted);
 }
 
-TEST(TlsConfigWarnings, client_auth_without_a_truststore) {
+TEST(TlsConfigWarnings, warns_about_client_auth_without_a_truststore) {
   const std::string keystore = node.key_pem() + node.certificate_pem() + intermediate_ca.certificate_pem();
   EXPECT_THAT(warnings_for({{"ssl.client.auth", "required"}}, keystore, ""),
               ElementsAre(AllOf(HasSubstr("ssl.client.auth=required"), HasSubstr("ssl.truststore.location"))));
@@ -35,7 +35,7 @@ TEST(TlsConfigWarnings, client_auth_without_a_truststore) {
   EXPECT_THAT(warnings_for({{"ssl.client.auth", "required"}}, keystore, root_ca.certificate_pem()), IsEmpty());
 }
 
-TEST(TlsConfigWarnings, an_intermediate_certificate_is_missing) {
+TEST(TlsConfigWarnings, warns_about_a_missing_intermediate_certificate) {
   const std::string own = node.key_pem() + node.certificate_pem();
   EXPECT_THAT(warnings_for({}, own, root_ca.certificate_pem()),
               ElementsAre(HasSubstr("the issuer of CN=node is neither")));
@@ -44,7 +44,7 @@ TEST(TlsConfigWarnings, an_intermediate_certificate_is_missing) {
   EXPECT_THAT(
       warnings_for({}, own + intermediate_ca.certificate_pem() + root_ca.certificate_pem(), node.certificate_pem()),
       IsEmpty());
-  EXPECT_THAT(warnings_for({}, own, ""), IsEmpty()) << "the trusted CAs are unknown";
+  EXPECT_THAT(warnings_for({}, own, ""), IsEmpty()) << "without a truststore, the chain cannot be checked";
 }
 
 }  // namespace

@@ -41,8 +41,8 @@ CertificatePtr Connection::peer_certificate() const { return CertificatePtr(SSL_
 
 void Connection::close() {
   if (std::exchange(is_closed_, true)) return;
-  // Sends close_notify if that is possible without blocking. The write task is dropped after sending whatever fits in
-  // the socket buffer.
+  // Send close_notify on a best-effort basis, without blocking: the write task sends whatever fits in the socket buffer
+  // and is then dropped.
   if (is_established_ && !writing_.is_locked() && failure_reason_.empty()) {
     ERR_clear_error();
     SSL_shutdown(ssl_.get());
@@ -79,12 +79,13 @@ task<io_result<>> Connection::handshake_once() {
     }
     if (!failure_reason_.empty()) co_return failed("complete the TLS handshake with");
     if (error == SSL_ERROR_NONE) break;
-    // Never fill the buffer completely, so that an unauthenticated peer cannot make it grow.
+    // A read that fills the input buffer makes the buffer grow. Leave one byte unused, so that an unauthenticated peer
+    // cannot trigger that growth.
     const MutableByteView space = transport_.input_buffer();
     const auto received = co_await inner_->read(space.first(space.size() - 1));
     if (!received) co_return std::unexpected(received.error());
     if (*received == 0) {
-      // Port probes disconnect without sending anything.
+      // Port probes disconnect without sending anything, so do not report that as a TLS failure.
       if (is_server && is_first) co_return fail(runtime::IoError{ECONNRESET, "read from", peer().to_string()});
       failure_reason_ =
           is_server ? "the client closed the connection during the TLS handshake"
@@ -125,7 +126,8 @@ task<io_result<size_t>> Connection::read(MutableByteView into) {
   while (true) {
     co_await maybe_yield();
     const auto decrypted = decrypt(into);
-    // OpenSSL's responses to post-handshake messages, such as KeyUpdate, are buffered until the next write.
+    // OpenSSL's responses to post-handshake messages, such as KeyUpdate, are buffered until the next write. Without a
+    // limit, a peer could exhaust memory by sending such messages.
     if (transport_.unsent_bytes() > max_unsent_bytes) {
       failure_reason_ = "the peer sent too many key update requests";
       co_return failed("decrypt data from");

@@ -1,7 +1,8 @@
 // Connection: server-side or client-side TLS over any runtime::Connection.
 //
 // The first read or write performs the handshake, unless handshake() was called earlier; a concurrent read or write
-// waits for it. Owned by the wrapped connection's shard. File ranges are read and encrypted in chunks.
+// waits for the handshake to finish. Use only on the shard that owns the wrapped connection. File ranges are read and
+// encrypted in chunks.
 #pragma once
 
 #include <memory>
@@ -20,7 +21,7 @@ class Connection final : public runtime::Connection {
   ~Connection() override;
 
   runtime::task<runtime::io_result<>> handshake();
-  // Why TLS failed, without a trailing period; empty if it has not failed.
+  // The reason for a TLS failure, without a trailing period; empty if there has been no failure.
   [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
   // The negotiated version, such as "TLSv1.3". Valid after the handshake.
   [[nodiscard]] std::string version() const { return SSL_get_version(ssl_.get()); }
@@ -37,7 +38,7 @@ class Connection final : public runtime::Connection {
   // Decrypts buffered input. Returns 0 if more input is needed.
   [[nodiscard]] runtime::io_result<size_t> decrypt(MutableByteView into);
   [[nodiscard]] runtime::task<runtime::io_result<>> handshake_once();
-  // The caller must hold writing_.
+  // The caller must hold write_mutex_.
   [[nodiscard]] runtime::task<runtime::io_result<>> send_encrypted(ByteView bytes);
   [[nodiscard]] runtime::task<runtime::io_result<>> send_output();
   [[nodiscard]] std::unexpected<runtime::IoError> failed(const char* operation) const;

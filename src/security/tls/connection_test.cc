@@ -37,12 +37,12 @@ Configs with(Configs configs, std::string key, std::string value) {
 const Configs trusting{{"ssl.truststore.certificates", authority.certificate_pem()}};
 
 struct Outcome {
-  std::string echoed;        // what the client got back
+  std::string echoed;        // the data echoed back to the client
   std::string server_error;  // TLS error
   std::string client_error;
   std::string version;
   bool has_client_certificate = false;
-  bool has_ended_cleanly = false;  // for the client, after the echo
+  bool has_ended_cleanly = false;  // the client saw a clean EOF after the echo
 };
 
 task<std::string> read_all(runtime::Connection& connection, size_t size) {
@@ -194,7 +194,7 @@ TEST(TlsConnection, client_rejects_untrusted_server_and_hostname_mismatch) {
   EXPECT_EQ(run({.server = settings_of(client_certificate), .client = lenient}).echoed, "hello");
 }
 
-TEST(TlsConnection, a_client_made_from_a_listener_trusts_its_truststore_and_its_own_certificate) {
+TEST(TlsConnection, listener_client_context_trusts_the_truststore_and_the_listener_certificate) {
   const auto is_trusted = [](const TestCertificate& server, const TestCertificate& own) {
     return !run({.server = settings_of(server), .client = settings_of(own), .client_is_listener = true}).echoed.empty();
   };
@@ -205,7 +205,7 @@ TEST(TlsConnection, a_client_made_from_a_listener_trusts_its_truststore_and_its_
   EXPECT_FALSE(is_trusted(client_certificate, server_certificate)) << "hostname mismatch";
 }
 
-// None of the certificates in these tests has key identifiers.
+// The certificates in the following tests have no key identifiers, so OpenSSL can match issuers only by name.
 using Chain = std::vector<TestCertificate>;
 
 std::string pem_of(const Chain& certificates) {
@@ -317,7 +317,7 @@ int count_advertised_cas(const Chain& trusted) {
 
 TEST(TlsContext, certificate_request_lists_all_trusted_cas_or_none) {
   EXPECT_EQ(count_advertised_cas({authority, make_certificate(same_authority), make_certificate(same_authority)}), 2);
-  // Each name takes 516 bytes.
+  // Each subject takes 516 bytes in the CertificateRequest, so 61 subjects just fit.
   Chain many;
   for (int i = 0; i < 61; ++i) {
     CertificateRequest request{.name = {{"CN", std::to_string(10 + i)}}};
@@ -351,7 +351,7 @@ std::string load_error(Side side, const Configs& configs) {
   return problem;
 }
 
-TEST(TlsContext, a_failed_load_is_not_current) {
+TEST(TlsContext, failed_reload_keeps_the_previous_settings) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& node = world.add_node("server");
   world.boot(node, [](Environment& environment) -> task<void> {

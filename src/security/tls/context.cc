@@ -107,7 +107,7 @@ std::unique_ptr<Connection> Context::wrap(std::unique_ptr<runtime::Connection> c
       SSL_set_tlsext_host_name(ssl.get(), server_name.c_str());
       if (loaded->checks_server_name) SSL_set1_host(ssl.get(), server_name.c_str());
     } else if (loaded->checks_server_name) {
-      // Certificates do not include the zone id, as in fe80::1%eth0.
+      // Strip the IPv6 zone id, as in fe80::1%eth0, because certificates do not include it.
       const std::string address = server_name.substr(0, server_name.find('%'));
       if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl.get()), address.c_str()) != 1)
         SSL_set1_host(ssl.get(), address.c_str());  // fail closed: no certificate will match

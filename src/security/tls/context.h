@@ -19,12 +19,13 @@ class Context {
  public:
   explicit Context(Side side) : side_(side) {}
 
-  // For a listener's context: returns a client context for connecting to the same listener on any node. It trusts the
-  // listener's truststore, and the listener's own certificate regardless of host name. It presents no client
-  // certificate.
+  // Call on a listener's context. Returns a client context for connecting to the same listener on any node. The client
+  // context trusts the listener's truststore, and the listener's own certificate regardless of host name. It presents
+  // no client certificate.
   [[nodiscard]] std::shared_ptr<Context> make_client_context() const;
 
-  // On error, the previous certificates remain in use. Must succeed once before wrap() is called.
+  // Loads or reloads the keystore and truststore. On error, the previous certificates remain in use. Must succeed once
+  // before wrap() is called.
   [[nodiscard]] runtime::task<result<void, std::string>> load(runtime::Environment& environment, Settings settings);
   // Whether the settings and the store files are unchanged since the last successful load().
   [[nodiscard]] runtime::task<bool> is_current(runtime::FileSystem& files, const Settings& settings) const;
@@ -34,7 +35,7 @@ class Context {
   // certificate. Thread-safe.
   [[nodiscard]] std::optional<int64_t> expires_s() const;
 
-  // For clients, `server_name` is the host to use for SNI and hostname verification.
+  // Wraps `connection` in TLS. For clients, `server_name` is the host to use for SNI and hostname verification.
   [[nodiscard]] std::unique_ptr<Connection> wrap(std::unique_ptr<runtime::Connection> connection,
                                                  const std::string& server_name = {}) const;
 
@@ -46,7 +47,7 @@ class Context {
     SslContextPtr listener;  // owns the certificate that make_client_context() trusts
   };
 
-  // Checksums of the keystore and truststore files; 0: no file.
+  // Checksums of the keystore and truststore files; 0 if a file is not configured or cannot be read.
   using Checksums = std::array<uint32_t, 2>;
   static runtime::task<Checksums> store_checksums(runtime::FileSystem& files, const Settings& settings);
 

@@ -8,7 +8,7 @@
 
 namespace moldau::tls {
 
-// "CN=alice,OU=Sales,O=Example"
+// Returns the subject's distinguished name, such as "CN=alice,OU=Sales,O=Example".
 [[nodiscard]] std::string subject_of(const X509& certificate);
 
 }  // namespace moldau::tls

@@ -15,8 +15,9 @@ static std::string explain_alert(const SSL& ssl, std::string_view reason) {
     return "the peer does not trust this certificate";
   if (reason.contains("certificate expired")) return "the peer reports that this certificate has expired";
   if (reason.contains("handshake failure"))
-    return "the peer has no cipher suite in common, or requires a certificate (ssl.keystore.location)";
-  if (reason.contains("protocol version")) return "the peer has no TLS version in common";
+    return "no cipher suites in common with the peer, or the peer requires a certificate (ssl.keystore.location)";
+  if (reason.contains("protocol version"))
+    return "no TLS protocol version in common with the peer; check ssl.enabled.protocols";
   return fmt::format("the peer aborted the TLS connection ({})", reason);
 }
 

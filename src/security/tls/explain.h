@@ -8,12 +8,12 @@
 
 namespace moldau::tls {
 
-// Explains the last failed call, whose error must still be in OpenSSL's error queue.
+// Returns an error message for the last failed OpenSSL call on `ssl`. The error must still be in OpenSSL's error queue.
 [[nodiscard]] std::string explain_failure(const SSL& ssl);
 
-// Whether the first bytes of a connection are TLS.
+// Whether the first bytes of a connection look like a TLS record.
 [[nodiscard]] bool is_tls(ByteView first_bytes);
-// Describes first bytes that are not TLS.
+// Returns an error message for a peer whose first bytes are not TLS.
 [[nodiscard]] std::string describe_plaintext(ByteView first_bytes, bool is_server);
 
 }  // namespace moldau::tls

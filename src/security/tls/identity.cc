@@ -22,9 +22,10 @@ static bool is_self_signed(const X509* certificate) { return has_signed(*certifi
 
 result<Identity, std::string> make_identity(KeyStore store) {
   if (!store.key)
-    return fail(std::string("it contains no private key; append the key, or use a file with both key and certificate"));
+    return fail(std::string(
+        "the keystore contains no private key; append the key, or use a file with both key and certificate"));
   if (store.certificates.empty())
-    return fail(std::string("it contains a private key but no certificate; append the certificate chain"));
+    return fail(std::string("the keystore contains a private key but no certificate; append the certificate chain"));
   auto& certificates = store.certificates;
   const auto leaf = std::ranges::find_if(certificates, [&](const CertificatePtr& candidate) {
     return X509_check_private_key(candidate.get(), store.key.get()) == 1;
@@ -32,15 +33,15 @@ result<Identity, std::string> make_identity(KeyStore store) {
   ERR_clear_error();
   if (leaf == certificates.end())
     return fail(
-        std::string("its private key does not match its certificate; use the key that the certificate was issued for"));
+        std::string("the private key does not match the certificate; use the key that the certificate was issued for"));
   Identity identity{.key = std::move(store.key), .certificate = std::move(*leaf)};
   certificates.erase(leaf);
   const ASN1_TIME* end = X509_get0_notAfter(identity.certificate.get());
   if (X509_cmp_current_time(end) < 0)
-    return fail(fmt::format("its certificate expired on {}; get a new one from its issuer", text_of(end)));
+    return fail(fmt::format("the certificate expired on {}; get a new one from its issuer", text_of(end)));
   const ASN1_TIME* begin = X509_get0_notBefore(identity.certificate.get());
   if (X509_cmp_current_time(begin) > 0)
-    return fail(fmt::format("its certificate is not valid before {}; check this machine's clock", text_of(begin)));
+    return fail(fmt::format("the certificate is not valid before {}; check this machine's clock", text_of(begin)));
   identity.has_root = is_self_signed(identity.certificate.get());
   for (const X509* last = identity.certificate.get(); !identity.has_root;) {
     const auto issuer = std::ranges::find_if(

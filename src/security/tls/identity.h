@@ -16,8 +16,9 @@ struct Identity {
   bool has_root = false;  // whether the store also contained the root
 };
 
-// Selects the certificate that matches the store's key, and builds its issuer chain. The error is a message fragment
-// about the store: no key, no matching certificate, or a certificate outside its validity period.
+// Selects the certificate that matches the store's key, and builds its issuer chain. Fails if there is no key or no
+// matching certificate, or if the certificate is outside its validity period. The caller prepends the store's location
+// to the error.
 [[nodiscard]] result<Identity, std::string> make_identity(KeyStore store);
 
 }  // namespace moldau::tls

@@ -41,7 +41,7 @@ void add_extension(X509* certificate, X509* issuer, int kind, const std::string&
   MOLDAU_ASSERT(X509_add_ext(certificate, extension.get(), -1) == 1);
 }
 
-// "DNS:a.example,IP:10.0.0.1"
+// Formats `hosts` as a subjectAltName value, such as "DNS:a.example,IP:10.0.0.1".
 std::string alternative_names(const std::vector<std::string>& hosts) {
   std::string text;
   for (const std::string& host : hosts) {
@@ -56,7 +56,7 @@ struct Signer {
   X509* certificate;
 };
 
-// Self-signed if there is no signer.
+// Generates a key and a certificate. If `signer` is null, the certificate is a self-signed CA.
 IssuedCertificate issue(const CertificateOptions& options, const Signer* signer) {
   const KeyPtr key(EVP_EC_gen("P-256"));
   const CertificatePtr certificate(X509_new());
@@ -112,7 +112,7 @@ result<IssuedCertificate, std::string> issue_certificate(const CertificateOption
   return issue(options, &signer);
 }
 
-// "10.0.0.1" or "fe80:0:0:0:0:0:0:1"
+// Formats an IP address, such as "10.0.0.1" or "fe80:0:0:0:0:0:0:1".
 static std::string address_text(std::span<const unsigned char> bytes) {
   if (bytes.size() == 4) return fmt::format("{}", fmt::join(bytes, "."));
   std::string text;

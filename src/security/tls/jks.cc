@@ -1,13 +1,15 @@
-// Reads the Java KeyStore (JKS) format. All integers are big-endian:
+// Reads the Java KeyStore (JKS) format. All integers are big-endian, and the number after each field is its size in
+// bytes:
 //
 //   magic 4 | version 4 | count 4 | entries | SHA-1 of (password, "Mighty Aphrodite", everything before)
-//   key entry:         1 4 | alias text | time 8 | size 4 | encrypted key | count 4 | certificates
-//   trusted entry:     2 4 | alias text | time 8 | certificate
+//   key entry:         tag (=1) 4 | alias text | time 8 | size 4 | encrypted key | count 4 | certificates
+//   trusted entry:     tag (=2) 4 | alias text | time 8 | certificate
 //   certificate:       type text (version 2 only) | size 4 | DER
 //   text:              size 2 | bytes
 //
-// A key is a PKCS#8 EncryptedPrivateKeyInfo. Its data is salt 20 | key XOR keystream | SHA-1 of (password, key). Each
-// keystream block is the SHA-1 of (password, previous block), starting from the salt. Passwords are encoded as UTF-16.
+// A key is a PKCS#8 EncryptedPrivateKeyInfo whose data is a 20-byte salt, the key XORed with a keystream, and the SHA-1
+// of (password, key). Each keystream block is the SHA-1 of (password, previous block), starting from the salt.
+// Passwords are encoded as UTF-16.
 #include <openssl/err.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>
@@ -57,7 +59,7 @@ Bytes utf16(std::string_view password) {
   return wide;
 }
 
-// A sequential reader. After an underflow, every read returns empty or 0.
+// A sequential reader. After a read past the end of the input, every read returns empty or 0.
 class Input {
  public:
   explicit Input(ByteView bytes) : rest_(bytes) {}
@@ -93,7 +95,7 @@ CertificatePtr read_certificate(Input& input, uint32_t version) {
   return CertificatePtr(d2i_X509(nullptr, &cursor, static_cast<long>(der.size())));
 }
 
-// Null if the password is wrong or the data is corrupt.
+// Decrypts a private key. Returns null if the password is wrong or the data is corrupt.
 KeyPtr decrypt_key(ByteView bytes, ByteView password) {
   const auto* cursor = reinterpret_cast<const unsigned char*>(bytes.data());
   const std::unique_ptr<X509_SIG, Free<X509_SIG_free>> envelope(
@@ -121,12 +123,12 @@ KeyPtr decrypt_key(ByteView bytes, ByteView password) {
 }
 
 struct Entry {
-  ByteView encrypted_key;  // empty: a trusted certificate
+  ByteView encrypted_key;  // empty for a trusted certificate entry
   Certificates certificates;
 };
 
 result<std::vector<Entry>, StoreError> read_entries(ByteView bytes, std::string_view password) {
-  const StoreError corrupt{.detail = "it is corrupt"};
+  const StoreError corrupt{.detail = "the JKS file is corrupt"};
   if (bytes.size() < digest_size) return fail(corrupt);
   const ByteView content = bytes.first(bytes.size() - digest_size);
   // Like Java, skip the integrity check if there is no password.
@@ -167,7 +169,7 @@ KeyStoreResult read_jks_keys(ByteView bytes, const StorePasswords& passwords) {
   store.key = decrypt_key(found->encrypted_key, utf16(passwords.key.empty() ? passwords.store : passwords.key));
   if (!store.key)
     return fail(
-        StoreError{.kind = StoreError::Kind::wrong_key_password, .detail = "its private key cannot be decrypted"});
+        StoreError{.kind = StoreError::Kind::wrong_key_password, .detail = "the private key cannot be decrypted"});
   store.certificates = std::move(found->certificates);
   return store;
 }

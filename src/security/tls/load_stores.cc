@@ -16,7 +16,7 @@ std::string text_of(const Settings& settings, std::string_view key) {
   return text == nullptr ? std::string() : *text;
 }
 
-// ssl.keystore.* or ssl.truststore.*
+// The config keys of one store: either ssl.keystore.* or ssl.truststore.*.
 struct StoreKeys {
   std::string_view location;
   std::string_view password;
@@ -44,10 +44,11 @@ std::string describe(const Settings& settings, const StoreKeys& keys, const Stor
   return fmt::format("{}: {}", location, error.detail);
 }
 
-// Empty if no file is configured.
+// Returns the contents of the store file; empty if no file is configured.
 task<result<Bytes, std::string>> read_store_file(runtime::Environment& environment, const Settings& settings,
                                                  const StoreKeys& keys) {
-  // These three formats are detected from the content. Only Java can open any other type.
+  // JKS, PKCS12 and PEM are detected from the file content, so the configured type is only validated. Any other store
+  // type would require Java.
   for (const std::string& type : settings.list(keys.type))
     if (const std::string name = upper_case(type); name != "JKS" && name != "PKCS12" && name != "PEM")
       co_return fail(fmt::format(
@@ -59,7 +60,7 @@ task<result<Bytes, std::string>> read_store_file(runtime::Environment& environme
   if (!bytes)
     co_return fail(fmt::format("{}: {}. Check the path and the file permissions", settings.name(keys.location),
                                bytes.error().message()));
-  if (bytes->empty()) co_return fail(fmt::format("{}: it is empty", store_location(settings, keys)));
+  if (bytes->empty()) co_return fail(fmt::format("{}: the file is empty", store_location(settings, keys)));
   co_return *std::move(bytes);
 }
 
@@ -73,7 +74,7 @@ task<result<std::optional<Identity>, std::string>> load_identity(runtime::Enviro
   if (bytes.empty() && inline_pem.empty()) co_return std::nullopt;
   const std::string password = text_of(settings, keystore.password);
   KeyStoreResult store;
-  // Decryption can be arbitrarily slow, depending on the store's iteration count.
+  // Run off the shard, because decryption can be arbitrarily slow, depending on the store's iteration count.
   co_await environment.run_off_shard([&] {
     store = inline_pem.empty() ? read_key_store(bytes, {.store = password, .key = key_password})
                                : read_pem_keys(inline_pem, key_password);
@@ -94,7 +95,8 @@ task<result<Certificates, std::string>> load_trust(runtime::Environment& environ
       [&] { trusted = inline_pem.empty() ? read_trust_store(bytes, password) : read_pem_trust(inline_pem); });
   if (!trusted) co_return fail(describe(settings, truststore, trusted.error()));
   if (trusted->empty())
-    co_return fail(fmt::format("{}: it contains no trusted certificates", store_location(settings, truststore)));
+    co_return fail(
+        fmt::format("{}: the truststore contains no trusted certificates", store_location(settings, truststore)));
   co_return *std::move(trusted);
 }
 

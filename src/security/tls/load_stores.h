@@ -16,7 +16,7 @@ constexpr uint64_t max_store_bytes = 16 << 20;
 // Returns nullopt if no keystore is configured.
 [[nodiscard]] runtime::task<result<std::optional<Identity>, std::string>> load_identity(
     runtime::Environment& environment, const Settings& settings);
-// Empty if no truststore is configured, in which case the system's trusted CAs apply.
+// Returns the trusted certificates; empty if no truststore is configured, in which case the system's trusted CAs apply.
 [[nodiscard]] runtime::task<result<Certificates, std::string>> load_trust(runtime::Environment& environment,
                                                                           const Settings& settings);
 

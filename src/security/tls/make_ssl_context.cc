@@ -23,8 +23,9 @@ constexpr size_t max_client_certificate_bytes = 64 << 10;
 // Java rejects handshake messages larger than 32 KiB (jdk.tls.maxHandshakeMessageSize).
 constexpr size_t max_ca_names_bytes = 31 << 10;
 
-// Completes the chain from the truststore if the keystore lacks its intermediate CA. OpenSSL's automatic chain building
-// matches by name, and might present a CA that did not sign the certificate, which Java rejects.
+// Completes the chain from the truststore if the keystore lacks the intermediate CA. OpenSSL's automatic chain building
+// is disabled because it matches by name and might present a CA that did not sign the certificate; Java rejects such a
+// chain.
 void add_trusted_issuer(SSL_CTX& context, const Identity& identity, const Certificates& trusted) {
   SSL_CTX_set_mode(&context, SSL_MODE_NO_AUTO_CHAIN);
   if (identity.has_root || !identity.issuers.empty()) return;
@@ -75,8 +76,9 @@ Done use_protocols(SSL_CTX& context, const Settings& settings) {
   return use_cipher_suites(context, settings);
 }
 
-// A client with several certificates selects one by these CA names (RFC 8446, 4.2.4). A partial list would stop clients
-// of the omitted CAs from presenting a certificate.
+// Lists the trusted CA names in the CertificateRequest, so that a client with several certificates can select one (RFC
+// 8446, section 4.2.4). If the names do not all fit, none are sent: a partial list would stop clients of the omitted
+// CAs from presenting a certificate.
 void advertise_cas(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
   const auto is_less = [](X509* a, X509* b) { return X509_subject_name_cmp(a, b) < 0; };
   std::set<X509*, decltype(is_less)> by_subject;

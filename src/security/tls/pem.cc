@@ -15,11 +15,12 @@ constexpr std::string_view dashes = "-----";
 constexpr size_t line_length = 64;
 
 struct Block {
-  std::string_view label;  // "CERTIFICATE"
+  std::string_view label;  // such as "CERTIFICATE"
   std::string_view body;
 };
 
-// Finds the next block from `position` and advances past it. Text between blocks is ignored.
+// Finds the next PEM block at or after `position`, and advances `position` past that block. Text between blocks is
+// ignored.
 bool next_block(std::string_view text, size_t& position, Block& block) {
   const size_t begin = text.find(begin_marker, position);
   if (begin == std::string_view::npos) return false;
@@ -68,8 +69,7 @@ result<CertificatePtr, StoreError> read_certificate(const Block& block) {
   const BioPtr bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
   ERR_clear_error();
   CertificatePtr certificate(PEM_read_bio_X509_AUX(bio.get(), nullptr, nullptr, nullptr));
-  if (!certificate)
-    return fail(StoreError{.detail = "one of its certificates cannot be parsed: " + take_openssl_error()});
+  if (!certificate) return fail(StoreError{.detail = "a certificate cannot be parsed: " + take_openssl_error()});
   return certificate;
 }
 
@@ -81,10 +81,10 @@ result<KeyPtr, StoreError> read_key(const Block& block, std::string_view passwor
   if (key) return key;
   const std::string reason = take_openssl_error();
   if (!block.label.contains("ENCRYPTED") && !block.body.contains("ENCRYPTED"))
-    return fail(StoreError{.detail = "its private key cannot be parsed: " + reason});
+    return fail(StoreError{.detail = "the private key cannot be parsed: " + reason});
   return fail(
       StoreError{.kind = StoreError::Kind::wrong_key_password,
-                 .detail = password.empty() ? "its private key is encrypted" : "its private key cannot be decrypted"});
+                 .detail = password.empty() ? "the private key is encrypted" : "the private key cannot be decrypted"});
 }
 
 }  // namespace
@@ -97,12 +97,13 @@ KeyStoreResult read_pem_keys(std::string_view text, std::string_view key_passwor
       MOLDAU_TRY(CertificatePtr certificate, read_certificate(block));
       store.certificates.push_back(std::move(certificate));
     } else if (block.label.ends_with("PRIVATE KEY")) {
-      if (store.key) return fail(StoreError{.detail = "it contains more than one private key; remove all but one"});
+      if (store.key)
+        return fail(StoreError{.detail = "the keystore contains more than one private key; remove all but one"});
       MOLDAU_TRY(store.key, read_key(block, key_password));
     }
   }
   if (!store.key && store.certificates.empty())
-    return fail(StoreError{.detail = "it contains neither a certificate nor a private key"});
+    return fail(StoreError{.detail = "the keystore contains neither a certificate nor a private key"});
   return store;
 }
 

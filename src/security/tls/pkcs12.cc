@@ -23,7 +23,7 @@ result<Pkcs12File, StoreError> open(ByteView bytes, std::string_view password) {
   const auto* cursor = reinterpret_cast<const unsigned char*>(bytes.data());
   Pkcs12File opened{.file{d2i_PKCS12(nullptr, &cursor, static_cast<long>(bytes.size()))},
                     .password = std::string(password)};
-  if (!opened.file) return fail(StoreError{.detail = "it is corrupt, or not in PEM, PKCS#12 or JKS format"});
+  if (!opened.file) return fail(StoreError{.detail = "the file is corrupt, or not in PEM, PKCS#12 or JKS format"});
   if (PKCS12_mac_present(opened.file.get()) != 1 || PKCS12_verify_mac(opened.file.get(), opened.text(), -1) == 1)
     return opened;
   if (password.empty() && PKCS12_verify_mac(opened.file.get(), nullptr, 0) == 1) {
@@ -32,17 +32,18 @@ result<Pkcs12File, StoreError> open(ByteView bytes, std::string_view password) {
   }
   ERR_clear_error();
   return fail(StoreError{.kind = StoreError::Kind::wrong_store_password,
-                         .detail = password.empty() ? "it needs a password" : "the password is wrong"});
+                         .detail = password.empty() ? "a password is required" : "the password is wrong"});
 }
 
 StoreError unreadable() {
-  return {.detail = "it cannot be read (" + take_openssl_error() +
+  return {.detail = "the PKCS#12 file cannot be read (" + take_openssl_error() +
                     "). If it uses legacy encryption, install OpenSSL's legacy provider, or convert it: keytool "
                     "-importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12"};
 }
 
 // Runs `read`, and on failure retries with OpenSSL 3's legacy provider, which has the ciphers that old keytool and
-// openssl versions used (RC2-40). The provider is unloaded on return, so that nothing else in the process uses them.
+// openssl versions used (RC2-40). The provider is unloaded on return, so that nothing else in the process uses those
+// weak ciphers.
 template <class Read>
 bool read_with_legacy_fallback(Read read) {
   if (read()) return true;
@@ -119,7 +120,8 @@ TrustResult read_pkcs12_trust(ByteView bytes, std::string_view password) {
   const bool is_readable = read_with_legacy_fallback([&] { return read_bags(opened, parts, found); });
   sk_PKCS7_pop_free(parts, PKCS7_free);
   if (!is_readable) return fail(unreadable());
-  // Other tools do not mark certificates. In a store without a key, they can only be meant as trust anchors.
+  // Only Java marks certificates as trusted. If a store has neither a private key nor marked certificates, all of its
+  // certificates must be meant as trust anchors.
   if (!found.has_key && found.trusted.empty()) return std::move(found.others);
   return std::move(found.trusted);
 }

@@ -18,7 +18,7 @@ class Settings {
   // unprefixed key.
   explicit Settings(const Map& configs, std::string_view prefix = {});
 
-  // Null if the key is not set, or empty.
+  // Returns null if the key is not set or its value is empty.
   [[nodiscard]] const std::string* find(std::string_view key) const;
   // Whether the key was explicitly set to an empty value, to disable its default.
   [[nodiscard]] bool is_explicitly_empty(std::string_view key) const;

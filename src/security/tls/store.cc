@@ -14,11 +14,11 @@ result<Format, StoreError> format_of(ByteView bytes) {
   const uint32_t magic = bytes.size() < sizeof(uint32_t) ? 0 : load_be<uint32_t>(bytes.data());
   if (magic == jks_magic) return Format::jks;
   if (magic == jceks_magic)
-    return fail(StoreError{
-        .detail = "it is a JCEKS store. Convert it: keytool -importkeystore -srckeystore OLD -srcstoretype JCEKS "
-                  "-destkeystore NEW -deststoretype PKCS12"});
+    return fail(StoreError{.detail = "JCEKS stores are not supported. Convert the file: keytool -importkeystore "
+                                     "-srckeystore OLD -srcstoretype JCEKS -destkeystore NEW -deststoretype PKCS12"});
   if (!bytes.empty() && bytes.front() == asn1_sequence) return Format::pkcs12;
-  return fail(StoreError{.detail = bytes.empty() ? "it is empty" : "it is not in PEM, PKCS#12 or JKS format"});
+  return fail(
+      StoreError{.detail = bytes.empty() ? "the file is empty" : "the file is not in PEM, PKCS#12 or JKS format"});
 }
 
 }  // namespace

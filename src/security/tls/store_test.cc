@@ -63,7 +63,7 @@ TEST(Store, reads_pkcs12) {
   EXPECT_EQ(kind_of(read_key_store(as_bytes(bytes), {.store = "wrong", .key = ""})), Kind::wrong_store_password);
 }
 
-// openssl pkcs12 -export -legacy: certificates under RC2-40.
+// legacy.p12 was created with `openssl pkcs12 -export -legacy`, which encrypts certificates with RC2-40.
 TEST(Store, reads_legacy_pkcs12) {
   const std::string bytes = read_testdata("legacy.p12");
   const auto store = read_key_store(as_bytes(bytes), {.store = "store-secret", .key = ""});
@@ -123,12 +123,13 @@ TEST(Identity, reports_missing_mismatched_and_expired_entries) {
   };
   EXPECT_EQ(problem(leaf.key_pem() + leaf.certificate_pem()), "");
   EXPECT_EQ(problem(leaf.certificate_pem()),
-            "it contains no private key; append the key, or use a file with both key and certificate");
-  EXPECT_EQ(problem(leaf.key_pem()), "it contains a private key but no certificate; append the certificate chain");
+            "the keystore contains no private key; append the key, or use a file with both key and certificate");
+  EXPECT_EQ(problem(leaf.key_pem()),
+            "the keystore contains a private key but no certificate; append the certificate chain");
   EXPECT_TRUE(problem(leaf.key_pem() + root.certificate_pem()).contains("does not match"));
   const TestCertificate old =
       make_certificate({.name = {{"CN", "old"}}, .valid_from_s = -2 * 86400, .valid_to_s = -86400}, &root);
-  EXPECT_TRUE(problem(old.key_pem() + old.certificate_pem()).starts_with("its certificate expired on 2"));
+  EXPECT_TRUE(problem(old.key_pem() + old.certificate_pem()).starts_with("the certificate expired on 2"));
 }
 
 }  // namespace

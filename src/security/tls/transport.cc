@@ -8,8 +8,8 @@ namespace moldau::tls {
 
 static constexpr size_t input_min_bytes = 4 << 10;
 static constexpr size_t input_max_bytes = 128 << 10;
-static constexpr size_t long_record_bytes = 16 << 10;  // the maximum record size, so more is likely to follow
-static constexpr size_t output_bytes = 68 << 10;       // fits the records for one chunk of a large write
+static constexpr size_t long_record_bytes = 16 << 10;  // a full TLS record suggests that more will follow
+static constexpr size_t output_bytes = 68 << 10;       // holds the TLS records for one chunk of a large write
 
 void Transport::attach(SSL& ssl) {
   BIO* const bio = BIO_new(method());

@@ -1,5 +1,5 @@
 // Transport: an in-memory BIO that OpenSSL uses instead of a socket. Owned by a Connection, which moves bytes between
-// it and the network.
+// the Transport and the network.
 #pragma once
 
 #include <memory>
@@ -16,7 +16,7 @@ class Transport {
   Transport(const Transport&) = delete;
   Transport& operator=(const Transport&) = delete;
 
-  // Makes `ssl` use this object, which must outlive it.
+  // Installs this Transport as the BIO of `ssl`. The Transport must outlive `ssl`.
   void attach(SSL& ssl);
 
   // Returns the buffer for the next network read. All earlier input must have been consumed. The buffer grows and

@@ -12,7 +12,7 @@ namespace {
 // How many of the peer's certificates are considered; matches Java's jdk.tls.maxCertificateChainLength.
 constexpr int max_searched_certificates = 10;
 
-// From a certificate up to a trust anchor.
+// A certification path, ordered from a certificate up to a trust anchor.
 using CertificatePath = std::vector<std::shared_ptr<X509>>;
 
 std::shared_ptr<X509> share_certificate(X509* certificate) {
@@ -25,7 +25,7 @@ bool is_valid_now(const X509& certificate) {
          X509_cmp_current_time(X509_get0_notAfter(&certificate)) > 0;
 }
 
-// Null if there is none.
+// Returns a currently valid truststore certificate that signed `certificate`, or null if there is none.
 std::shared_ptr<X509> find_trusted_issuer(X509_STORE_CTX& context, const X509& certificate) {
   STACK_OF(X509)* const candidates = X509_STORE_CTX_get1_certs(&context, X509_get_issuer_name(&certificate));
   std::shared_ptr<X509> found;
@@ -36,8 +36,9 @@ std::shared_ptr<X509> find_trusted_issuer(X509_STORE_CTX& context, const X509& c
   return found;
 }
 
-// Empty if there is no path. Searches downward from the trust anchors, so that signatures are verified only with
-// trusted keys: a peer could otherwise supply a key that is very slow to verify with.
+// Returns a path from the peer's certificate to a trust anchor; empty if there is none. Searches downward from the
+// trust anchors, so that signatures are verified only with trusted keys: a peer could otherwise supply a key that makes
+// verification very slow.
 CertificatePath find_certificate_path(X509_STORE_CTX& context) {
   X509* const leaf = X509_STORE_CTX_get0_cert(&context);
   std::vector<X509*> pending{leaf};
@@ -66,8 +67,9 @@ CertificatePath find_certificate_path(X509_STORE_CTX& context) {
   return {};
 }
 
-// OpenSSL has no API to validate a given path. With no certificates to build one from, however, it reports the missing
-// issuer to this callback and then validates whatever chain the callback supplies. Later errors are not overridden.
+// OpenSSL has no API to validate a given path. However, if OpenSSL has no certificates from which to build a path, it
+// reports the missing issuer to this callback and then validates whatever chain the callback supplies. The callback
+// does not override any later errors.
 int supply_certificate_path(int is_ok, X509_STORE_CTX* context) {
   const auto& path = *static_cast<const CertificatePath*>(X509_STORE_CTX_get_app_data(context));
   STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(context);
@@ -81,7 +83,7 @@ int supply_certificate_path(int is_ok, X509_STORE_CTX* context) {
   return 1;
 }
 
-// Returns X509_V_OK or the error. `original` has the purpose, the host name and the security level to check for.
+// Returns X509_V_OK or the verification error. `original` supplies the purpose, host name and security level to check.
 int validate_certificate_path(X509_STORE_CTX& original, CertificatePath& path) {
   const std::unique_ptr<X509_STORE_CTX, Free<X509_STORE_CTX_free>> context(X509_STORE_CTX_new());
   if (context == nullptr || X509_STORE_CTX_init(context.get(), nullptr, path.front().get(), nullptr) != 1 ||

@@ -1,9 +1,9 @@
 // Peer certificate verification that accepts the same chains as Java.
 //
-// Without key identifiers (RFC 5280, 4.2.1.1), OpenSSL finds a certificate's issuer by name alone. It then mistakes a
-// certificate that has its issuer's subject for self-signed, and tries only the first of two CAs with the same name.
-// When OpenSSL fails, the path is therefore built from signatures and passed to OpenSSL for full validation.
-// Thread-safe.
+// Without key identifiers (RFC 5280, section 4.2.1.1), OpenSSL finds a certificate's issuer by name alone. It then
+// treats a certificate with the same subject as its issuer as self-signed, and tries only the first of two CAs with the
+// same name. So when OpenSSL's verification fails, this code builds the certification path by checking signatures, and
+// passes that path to OpenSSL for full validation. Thread-safe.
 #pragma once
 
 #include "security/tls/openssl.h"
