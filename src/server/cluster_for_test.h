@@ -24,8 +24,11 @@ class TestCluster {
   static constexpr int controller_id = 100;
   static constexpr int64_t second_us = 1'000'000;
 
-  // first_broker: node 1 starts as the sole voter, and is the bootstrap server for the others. They are controllers
-  // too, but only observers (KIP-853).
+  // Which nodes are controllers:
+  // - dedicated: a single controller that is not a broker.
+  // - every_broker: all nodes run in combined mode and form a static quorum.
+  // - first_broker: node 1 starts as the sole voter and is the bootstrap server. The other nodes also have the
+  //   controller role, but start as observers (KIP-853).
   enum class Controllers : uint8_t { one, every_broker, first_broker };
 
   // Boots all nodes. `properties` is appended to the brokers' server.properties.

@@ -17,13 +17,14 @@ namespace moldau::server {
 [[nodiscard]] controller::ControllerOptions controller_options(runtime::Environment& environment,
                                                                const metadata::LoadedConfig& config,
                                                                const std::string& cluster_id);
-// Reads the first records of a new cluster's metadata log from bootstrap.checkpoint, which formatting wrote to the
-// metadata directory.
+// Reads the first records of a new cluster's metadata log from the bootstrap.checkpoint file, which is written when the
+// metadata directory is formatted. Returns no records if the file does not exist.
 [[nodiscard]] runtime::task<result<metadata::MetadataRecords, std::string>> read_bootstrap_records(
     runtime::FileSystem& files, const std::string& directory);
 // The bootstrap records for a cluster whose nodes format their directories automatically on first startup.
 [[nodiscard]] metadata::MetadataRecords default_bootstrap_records();
-// The format that a node applies to unformatted directories on first startup. It does not depend on the other voters.
+// The storage format that a node applies to unformatted directories on first startup. Derived from the local
+// configuration only, without contacting the other voters.
 [[nodiscard]] replicas::StorageFormat initial_format(const metadata::NodeConfig& config);
 // The controller and broker registration requests for this incarnation of the node.
 [[nodiscard]] protocol::ControllerRegistrationRequest controller_registration(runtime::Environment& environment,

@@ -64,8 +64,9 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       return listeners_.check(metadata::EffectiveConfig(effective));
     });
   };
-  // Subscribers are notified in this order: limits and cordoned directories before log placement, fetchers before
-  // components that use a new leader's log, and groups before components that work on their partition's files.
+  // Metadata subscribers are notified in this order. Limits and cordoned directories must be updated before logs are
+  // placed, fetchers before the components that use a new leader's log, and group coordinators before the components
+  // that work on the files of the coordinators' partitions.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
            this, &cordoned_directories_, &fetchers_, &broker_, &groups_, &transactions_, &shares_, &share_readers_,
            &schedules_, &assignments_, &mover_, &cleaner_, &scrubber_})
@@ -133,7 +134,8 @@ task<Outcome> Node::open_directories() {
   co_return co_await load_and_format(*replicas_.directories, quorum_);
 }
 
-// Serves the controller listener in the meantime, so that the other voters can see that this node has no cluster ID.
+// Agrees on a cluster ID with the other voters. The controller listener is served in the meantime, so that the other
+// voters can see that this node has no cluster ID yet.
 task<result<std::string, std::string>> Node::agree_on_cluster_id() {
   status_.set("the node is looking for the other voters");
   sessions_.start();
@@ -157,11 +159,11 @@ task<Outcome> Node::start_broker() {
   co_await directories.update_free_space();
   co_await quorum_.publish_to_shards();
   co_await listeners_.wait_for_updates();  // close dynamically removed static listeners before serving clients
-  co_await directories.seal(replicas_);    // records any corruption found
+  co_await directories.seal(replicas_);    // the seal (integrity checkpoint) records any corruption found
   co_await directories.finish_loading();
   logs_are_open_ = true;
-  // Other nodes connect as soon as this broker is unfenced. A single node waits, since its clients would see no brokers
-  // yet.
+  // In a cluster, start serving now, because other nodes connect as soon as this broker is unfenced. A single node
+  // starts serving only after it is unfenced; otherwise its clients would get metadata without any brokers.
   if (is_in_cluster) broker_.ready = true;
   are_logs_unverified_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
@@ -184,7 +186,8 @@ task<Outcome> Node::start_broker() {
   co_return Outcome{};
 }
 
-// Runs before unfencing, so that a replica that is missing committed records cannot be elected.
+// Reports withdrawn (offline) replicas to the controller, and compares unverified logs with the other replicas. Runs
+// before unfencing, so that a replica that is missing committed records cannot be elected leader.
 task<Outcome> Node::check_replicas() {
   status_.set("the node is comparing its logs with other replicas");
   bool is_reported = co_await withdrawals_.report();
@@ -204,7 +207,8 @@ NodeListeners::SessionCallbacks Node::session_callbacks() {
   // Connections that arrive before `ready` is set are closed.
   const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::ConnectionHandler {
     return [this, &ready](std::unique_ptr<runtime::Connection> connection, const std::string& listener_name) {
-      // Runs on any shard. `ready` also signals that shard 0 has started `sessions_`, so check it first.
+      // Runs on any shard. Check `ready` before using `sessions_`, because `ready` also signals that shard 0 has
+      // started `sessions_`.
       if (ready)
         sessions_.serve(std::move(connection), listener_name);
       else
@@ -230,7 +234,8 @@ Outcome Node::bind() {
 task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
   const metadata::EffectiveConfig effective = replicas_.effective_config(image);
   replicas_.clock.set_bound_ms(metadata::node_integer(effective, "moldau.retention.clock.jump.max.ms"));
-  // Run in the background, because a certificate may be on a hung mount.
+  // Update the listeners in the background. Reading a certificate from a hung mount would otherwise block metadata
+  // updates.
   background_.spawn(listeners_.update(effective, image.client_quotas));
   return runtime::ready();
 }
@@ -321,12 +326,12 @@ task<void> Node::stop() {
   co_await cleaner_.stop();
   co_await scrubber_.stop();
   if (maintenance_) co_await maintenance_->stop();
-  // Followers and clients are served until other brokers have taken over the partitions.
+  // Keep serving followers and clients until controlled shutdown has moved leadership to other brokers.
   co_await lifecycle_.controlled_shutdown();
   co_await isr_updates_.stop();
   co_await fetchers_.stop();
   co_await quorum_.resign();
-  co_await listeners_.join();  // after the handoff, because a certificate may be on a hung mount
+  co_await listeners_.join();  // after leadership has moved: a certificate read may hang
   co_await security_.stop();
   broker_.ready = false;
   is_controller_serving_ = false;
@@ -335,7 +340,8 @@ task<void> Node::stop() {
   co_await shares_.stop();
   co_await share_readers_.stop();
   co_await schedules_.stop();
-  // Stop the groups first, which completes the requests that are waiting for a rebalance.
+  // Stop the group coordinators before the client sessions. This completes the requests that are waiting for a
+  // rebalance, which the sessions would otherwise wait for.
   co_await groups_.stop();
   co_await transactions_.stop();
   co_await remote_verifier_.stop();
@@ -344,8 +350,9 @@ task<void> Node::stop() {
   if (!replicas_.directories) co_return;
   co_await quorum_.stop();  // before closing logs, since metadata changes open and remove partitions
   if (!logs_are_open_ && !MOLDAU_MUTANT("clean-stop-after-failed-start")) {
-    // The logs are unchanged since the last shutdown. If that was clean, the controller must continue to trust them
-    // (KIP-966).
+    // Startup did not finish loading the logs, so they are unchanged since the previous shutdown. If that shutdown was
+    // clean, rewrite the clean shutdown marker with the new broker epoch. Otherwise the controller would treat the next
+    // startup as following an unclean shutdown and remove this broker from the ELR (KIP-966).
     if (replicas_.broker_epoch >= 0 && !MOLDAU_MUTANT("stop-during-start-is-unclean"))
       co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
     co_return;

@@ -56,10 +56,11 @@ class Node final : private replicas::Subscriber {
   // Closes the connections and logs, and writes the clean shutdown markers so that the next startup can skip recovery.
   [[nodiscard]] runtime::task<void> stop();
 
-  // Fails a start() that is waiting for other nodes. Call on shard 0.
+  // Makes start() fail if it is waiting for other nodes. Call on shard 0.
   void abort_startup() { replicas_.is_stopping = true; }
 
-  // Called at most once, on shard 0, with the message for a fatal error. If null, the node continues as best it can.
+  // Called at most once, on shard 0, with the message for a fatal error. If unset, the error is only logged and the
+  // node keeps running.
   std::function<void(const std::string&)> on_fatal;
 
   [[nodiscard]] broker::Broker& broker() { return broker_; }
@@ -72,10 +73,11 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] std::shared_ptr<const ListenerStatus> listeners() const { return listeners_.status(); }
   [[nodiscard]] size_t memory_limit_bytes() const { return environment_.memory_limit_bytes(); }
 
-  // Calls `callback` once every shard has run a turn, which shows that none is hung. Thread-safe.
+  // Liveness check: calls `callback` after every shard's event loop has run a posted task, which shows that no shard is
+  // hung. Thread-safe.
   void visit_shards(std::function<void()> callback) const;
 
-  // The metrics that are recorded as events occur. Thread-safe.
+  // Returns the counters, gauges and histograms that the shards update as events occur. Thread-safe.
   [[nodiscard]] std::vector<MetricFamily> recorded_metrics() const;
   // Collects the on-demand metrics, such as sizes, offsets and lag, from the shards. Thread-safe. `callback` runs on
   // shard 0, with null if the node is not serving.
@@ -128,15 +130,15 @@ class Node final : private replicas::Subscriber {
   broker::Broker broker_;
   NodeSessions sessions_{broker_, config_.node, security_};
   NodeListeners listeners_;
-  runtime::Scope background_;  // on shard 0
+  runtime::Scope background_;  // background tasks, which run on shard 0
   std::atomic<bool> is_ready_{false};
-  // Whether the controller listeners are serving. Other brokers need the controller while the local broker is still
-  // loading its logs; without their heartbeats, it would fence them all.
+  // Whether the controller listeners are serving. They start serving before the local broker has loaded its logs;
+  // otherwise the controller would receive no heartbeats during that time and would fence all other brokers.
   std::atomic<bool> is_controller_serving_{false};
   StartupStatus status_;
   bool started_ = false;
   bool logs_are_open_ = false;        // all logs are loaded and recovered; required for a clean shutdown
-  bool are_logs_unverified_ = false;  // not yet compared with other replicas; prevents a clean shutdown
+  bool are_logs_unverified_ = false;  // logs not yet compared with other replicas; no clean shutdown marker
 };
 
 }  // namespace moldau::server

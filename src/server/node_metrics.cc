@@ -16,8 +16,8 @@ namespace moldau::server {
 
 namespace {
 
-// Each partition has about 25 series. With more partitions than this, a scrape would take the node a second and cost
-// Prometheus gigabytes.
+// Above this partition count, metrics are aggregated by topic by default. Each partition has about 25 series, so a
+// per-partition scrape would take the node a second and cost Prometheus gigabytes.
 constexpr ptrdiff_t max_partitions_in_detail = 10'000;
 
 class NodeMetrics final : public http::MetricsSource {

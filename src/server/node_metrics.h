@@ -1,5 +1,5 @@
-// Supplies a node's /metrics, /health and /ready endpoints. Called on the HTTP server's threads; a thread of its own
-// detects hung shards, so it is not used in the simulator.
+// Supplies the data for a node's /metrics, /health and /ready endpoints. Called on the HTTP server's threads. The
+// metrics source starts a real thread to detect hung shards, so it is not used in the simulator.
 #pragma once
 
 #include <memory>

@@ -81,8 +81,10 @@ task<ClusterProbe> probe_cluster_id(runtime::Environment& environment, const raf
       found.problem = std::string(protocol::error_message(response->message.error_code));
     } else if (response->message.cluster_id.empty() && server.id >= 0 && response->message.controller_id != server.id &&
                !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
-      // An unformatted node reports its own ID. With stale addresses, this node may even have reached itself.
-      found.problem = fmt::format("{}:{} is node {}", server.host, server.port, response->message.controller_id);
+      // An unformatted node reports its own node ID, so verify that the expected voter responded. With stale addresses,
+      // this node may have reached another node, or even itself.
+      found.problem = fmt::format("{}:{} responded with unexpected node ID {}", server.host, server.port,
+                                  response->message.controller_id);
     } else {
       found.cluster_id = response->message.cluster_id;
     }
@@ -125,7 +127,8 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
   }
 }
 
-// The ID is not derived from the configuration, because all installations with the same host names would then share it.
+// The cluster ID is not derived from the configuration, because all installations with the same host names would then
+// have the same cluster ID.
 task<result<std::string, std::string>> NodeQuorum::agree_on_cluster_id() {
   const std::vector<raft::Server> others = controllers_of(config_.node);
   const bool is_first =
@@ -212,7 +215,7 @@ task<Status> NodeQuorum::read_on_shard(std::string cluster_id) {
   co_return Status{};
 }
 
-// Only the leader responds to a fetch without an error.
+// Probes the other controllers with Fetch requests. Only the quorum leader responds to a fetch without an error.
 task<bool> NodeQuorum::peers_have_leader(std::string cluster_id) {
   const std::vector<raft::Server> servers = controllers_of(config_.node);
   const int64_t timeout_ms = config_.node.quorum.fetch_timeout_ms;
@@ -237,11 +240,12 @@ task<bool> NodeQuorum::peers_have_leader(std::string cluster_id) {
   co_return has_leader;
 }
 
-// Waits for a leader among the other controllers first; without one, the local log may be the best remaining copy.
+// Renames the corrupt metadata log so that it is replicated again. First waits until the other controllers have a
+// leader, because until then the local log may be the best remaining copy.
 task<Status> NodeQuorum::move_corrupt_log_aside(std::string cluster_id, std::string corruption) {
   const std::string message = fmt::format(
       "this node's metadata log is corrupt. It will be replicated again once the other controllers have a leader: "
-      "start them. Only if they are permanently lost: {}",
+      "start them. Follow this advice only if those controllers are permanently lost: {}",
       corruption);
   log_error("{}", message);
   set_problem(message);
@@ -271,7 +275,7 @@ void NodeQuorum::update_problem() {
   else if (replica_ != nullptr && !replica_->last_error().empty() &&
            (controller_ == nullptr || !controller_->is_active()))
     problem = "this node cannot fetch the cluster's metadata: " + replica_->last_error();
-  // Report only persistent problems, since elections cause transient ones.
+  // Report a problem only after it has lasted for a fetch timeout, because elections cause transient fetch errors.
   const int64_t now_ms = runtime::Shard::current().now_ms();
   if (problem.empty() || !problem_since_ms_) problem_since_ms_ = problem.empty() ? std::nullopt : std::optional(now_ms);
   if (problem_since_ms_ && now_ms - *problem_since_ms_ < config_.node.quorum.fetch_timeout_ms) problem.clear();
@@ -316,8 +320,9 @@ task<Status> NodeQuorum::open_controller(const std::string& cluster_id) {
   co_return Status{};
 }
 
-// A metadata log starts with feature records, so a log without them is empty. Starting a new log would turn every
-// existing partition into a stray.
+// Fails if partitions exist but the metadata log is empty, because starting a new metadata log would turn every
+// existing partition into a stray partition. Every metadata log starts with feature records, so a log without features
+// is empty.
 Status NodeQuorum::check_sole_voter_log() const {
   const std::string partition = replicas_.directories->any_partition_found();
   if (!state_->image()->features.empty() || partition.empty()) return {};
@@ -391,8 +396,8 @@ task<Status> NodeQuorum::start_on_shard() {
     update_problem();
     return runtime::ready();
   });
-  // Also connect immediately: this node may be elected after a broker crashes, and can detect the crash only if it had
-  // reached that broker before.
+  // Connect to the brokers now, without waiting for the first periodic run. This node may become the active controller
+  // after a broker crashes, and can detect that crash only if it was able to reach the broker earlier.
   if (controller_ != nullptr) controller_->watch_brokers_of(*state_->image());
   if (controller_ != nullptr)
     work_->every(broker_watch_interval_ms, [this] {
@@ -402,7 +407,7 @@ task<Status> NodeQuorum::start_on_shard() {
   co_return Status{};
 }
 
-// Acts on the marker file left by `moldau storage take-over`.
+// Makes this node the sole voter if `moldau storage take-over` left its marker file.
 task<Status> NodeQuorum::take_over_if_requested() {
   if (!co_await state_->log().has_marker(raft::sole_voter_file_name)) co_return Status{};
   if (quorum_->kraft_version() == 0)
@@ -422,7 +427,8 @@ task<Status> NodeQuorum::take_over_if_requested() {
     if (2 * (alive.size() + 1) > quorum_->voters().size())
       co_return fail(
           fmt::format("this node was asked to take over the metadata quorum, but a majority of the voters is running: "
-                      "{} responded. To keep them, run moldau storage take-over --cancel; otherwise stop them first",
+                      "{} responded. To keep the current quorum, run moldau storage take-over --cancel; otherwise stop "
+                      "those voters first",
                       format_addresses(alive)));
     const Offset end = state_->history().end();
     const Bytes voters = quorum_->take_over(runtime::Shard::current().now_ms(), environment_.wall_clock_ms());
@@ -437,7 +443,7 @@ task<Status> NodeQuorum::take_over_if_requested() {
 }
 
 task<Status> NodeQuorum::catch_up() {
-  // The other controllers may start much later.
+  // A controller waits indefinitely, because the other controllers may start much later.
   const int64_t deadline_us = config_.node.is_controller ? INT64_MAX : registration_deadline_us();
   const bool is_caught_up = co_await wait_in_steps(
       [this](int64_t until_us) -> task<bool> {

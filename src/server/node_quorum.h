@@ -34,15 +34,16 @@ class NodeQuorum {
         on_fatal_(std::move(on_fatal)) {}
 
   // Queries the controllers for the cluster ID, for a node that joins an existing quorum. Waits up to
-  // initial.broker.registration.timeout.ms. Here and in the next two functions, the error includes advice for the
-  // operator.
+  // initial.broker.registration.timeout.ms. The error includes advice for the operator.
   [[nodiscard]] runtime::task<result<std::string, std::string>> find_cluster();
-  // For a static voter with an empty disk: waits for another voter to report a cluster ID. If all others respond
-  // without one, the voter with the lowest node ID gets an empty string and generates the ID.
+  // For a static voter with an empty disk: waits for another voter to report a cluster ID. If all other voters respond
+  // that they have no cluster ID, this function returns an empty string on the voter with the lowest node ID, which
+  // must then generate the cluster ID. Fails on shutdown.
   [[nodiscard]] runtime::task<result<std::string, std::string>> agree_on_cluster_id();
 
-  // Reads the metadata log and its latest snapshot. Writes nothing, unless they are corrupt and the other controllers
-  // have a leader; in that case they are moved aside and replicated again.
+  // Reads the metadata log and its latest snapshot. Normally writes nothing. If the log or snapshot is corrupt and the
+  // other controllers have a leader, the log directory is moved aside so that the log is replicated again. The error
+  // includes advice for the operator.
   [[nodiscard]] runtime::task<result<void, std::string>> read(std::string cluster_id);
   // A sole voter becomes the leader of the next epoch. Any other node participates in elections or observes, and
   // follows the leader. Returns once this node has all committed records.
@@ -58,8 +59,8 @@ class NodeQuorum {
   [[nodiscard]] runtime::task<bool> wait_for_offset(Offset offset);
   // Publishes the current image, and every later one, to all shards.
   [[nodiscard]] runtime::task<void> publish_to_shards();
-  // In a multi-voter quorum, stops participating in elections and, if leader, resigns. Call before closing the
-  // controller listener, after which the others could not fetch from this node.
+  // In a multi-voter quorum, stops participating in elections, and resigns if this node is the leader. Call before
+  // closing the controller listener, because the other voters cannot fetch from this node after that.
   [[nodiscard]] runtime::task<void> resign();
   [[nodiscard]] runtime::task<void> stop();
 
@@ -92,12 +93,12 @@ class NodeQuorum {
   std::function<void(const std::string&)> on_fatal_;
   std::atomic<std::shared_ptr<const std::string>> problem_{std::make_shared<const std::string>()};
 
-  // These are used only on the quorum shard.
+  // The following members are used only on the quorum shard.
   std::unique_ptr<quorum::MetadataState> state_;
-  std::unique_ptr<raft::Quorum> quorum_;  // this and the next two are set only on controllers
+  std::unique_ptr<raft::Quorum> quorum_;  // quorum_, controller_ and voter_ are set only on controllers
   std::unique_ptr<quorum::ActiveController> controller_;
   std::unique_ptr<quorum::Voter> voter_;
-  std::unique_ptr<quorum::MetadataReplica> replica_;  // this and the next are null on a standalone node
+  std::unique_ptr<quorum::MetadataReplica> replica_;  // replica_ and remote_ are null on a standalone node
   std::unique_ptr<quorum::RemoteController> remote_;
   std::unique_ptr<runtime::PeriodicWork> work_;
   std::optional<int64_t> problem_since_ms_;

@@ -34,7 +34,7 @@ static const char* advice_for(int error_number) {
   }
 }
 
-// The state that listeners and tickets share. Tickets may outlive the acceptor.
+// The state that listeners and connection tickets share. Tickets may outlive the acceptor.
 struct Acceptor::State {
   State(runtime::Shard& shard, MetricRegistry& metrics)
       : owner_shard(shard),
@@ -199,7 +199,7 @@ Outcome Acceptor::listen(const metadata::ListenerEndpoint& endpoint, const std::
   const bool is_rebind = entry->listener != nullptr;
   metadata::ListenerEndpoint next = endpoint;
   if (is_rebind && next.port == 0) next.port = entry->endpoint.port;
-  unbind(*entry);  // first, because the new socket may need the old one's port
+  unbind(*entry);  // unbind first, because the new socket may need the same port
   Outcome bound;
   for (const std::string& host : hosts)
     if ((bound = bind(*entry, next, host))) return bound;
@@ -256,7 +256,8 @@ void Acceptor::set_limits(const metadata::EffectiveConfig& effective, const quot
   for (const auto& entry : entries_) names.push_back(entry->name());
   ConnectionLimits limits = connection_limits(effective, names, config_);
   add_ip_rate_quotas(limits, quotas);
-  // A listener that brokers share with all clients is not exempt from the limits.
+  // If the inter-broker listener is the only listener, clients use it too, so it is not exempt from the node-wide
+  // limits.
   if (state_->open.size() == 1)
     for (ConnectionLimits::ListenerLimits& listener : limits.listeners) listener.is_protected = false;
   const size_t possible = std::min(runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections,

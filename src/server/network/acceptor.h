@@ -1,9 +1,9 @@
 // Acceptor: binds listeners and enforces their connection limits. The node has one acceptor for the broker's
 // listeners and one for the controller's, and counts their connections separately.
 //
-// The acceptor consults ConnectionQuotas before accepting a connection, and gives each connection a ticket for its
-// slot. When the connection is destroyed, the ticket releases the slot. The acceptor runs on shard 0; connections and
-// their tickets may be destroyed on any shard. See docs/internals/connections.md.
+// The acceptor consults ConnectionQuotas before accepting a connection, and gives each connection a ticket: an RAII
+// handle that holds the connection's slot in the quotas until the connection is destroyed. The acceptor runs on shard
+// 0; connections and their tickets may be destroyed on any shard. See docs/internals/connections.md.
 #pragma once
 
 #include <functional>
@@ -34,12 +34,14 @@ class Acceptor {
 
   // Binds a listener to the first usable address in `hosts`. An existing listener with this name is rebound and keeps
   // its connections; on failure, it keeps its previous address. Resolving a host name blocks the shard; see
-  // Network::resolve_host. Call set_limits() before the shard's next turn. The error includes advice for the operator.
+  // Network::resolve_host. Call set_limits() before the next event loop iteration. The error includes advice for the
+  // operator.
   [[nodiscard]] result<void, std::string> listen(const metadata::ListenerEndpoint& endpoint,
                                                  const std::vector<std::string>& hosts);
   // Stops accepting on one listener; its connections stay open.
   void close(std::string_view listener_name);
-  // `quotas` supplies the per-IP connection rate quotas from the cluster metadata (KIP-612).
+  // Applies the connection limits of the effective configuration. `quotas` supplies the per-IP connection rate quotas
+  // from the cluster metadata (KIP-612).
   void set_limits(const metadata::EffectiveConfig& effective, const quotas::ClientQuotas& quotas);
   // `close_one` is called on shard 0 when max.connections is exceeded, and must close one client connection.
   void on_excess(std::function<void()> close_one);

@@ -67,15 +67,17 @@ task<void> ClientSession::run() {
   timers_.stop();
 }
 
-// Connections that never authenticate must not crowd out legitimate clients.
+// Registers this connection as unauthenticated, and closes the oldest unauthenticated connections above the limit.
+// Otherwise connections that never authenticate could crowd out legitimate clients.
 void ClientSession::begin_login() {
   pending_login_ = logins_.sessions.insert(logins_.sessions.end(), this);
-  // OpenSSL allocates the declared size of a handshake message, up to 170 KiB.
+  // Lower the limit during a memory alarm, because OpenSSL allocates the declared size of each handshake message, up to
+  // 170 KiB.
   const bool is_memory_low = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
   while (logins_.sessions.size() > limits_.max_logins / (is_memory_low ? 4 : 1)) {
     ClientSession& oldest = *logins_.sessions.front();
     oldest.reject({broker::RejectionKind::slow, "too many unauthenticated connections, and this one is the oldest"});
-    oldest.end_login();  // in case it was closed before it started
+    oldest.end_login();  // reject() does nothing if the session was already closed
   }
 }
 
@@ -138,7 +140,7 @@ void ClientSession::reject(broker::Rejection rejection) {
 void ClientSession::reject_slow() {
   if (awaits_login())
     return reject({broker::RejectionKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
-  reject({broker::RejectionKind::slow, fmt::format("its request arrived too slowly: {} of {} bytes received",
+  reject({broker::RejectionKind::slow, fmt::format("the request arrived too slowly: {} of {} bytes received",
                                                    buffer_.pending_bytes(), buffer_.next_frame_bytes())});
 }
 
@@ -195,8 +197,9 @@ task<void> ClientSession::wait_for_throttle() {
   client_.throttled_until_us = 0;
 }
 
-// A request's memory use peaks while it is being processed. When many large requests arrive together, the later ones
-// wait briefly rather than evict other connections. Produce requests have already waited for frame memory.
+// A request's memory use peaks while it is being processed. When many large requests arrive together, the later
+// requests wait briefly so that other connections do not have to be evicted. Produce requests are exempt, because they
+// have already waited for frame memory.
 static bool is_under_pressure(const broker::RequestMemory& memory) {
   return memory.used_bytes() > memory.limit_bytes() / 4 * 3;
 }
@@ -239,8 +242,9 @@ task<void> ClientSession::read_requests() {
       if (shard_.shard.is_turn_long()) co_await runtime::yield();
       continue;
     }
-    // Other connections wait for a frame that overdraws the budget, so that frame must not itself be queued, for
-    // example behind a long poll.
+    // Only one frame at a time may overcommit the memory budget, and other connections wait until that frame is
+    // released. So read such a frame only after this connection's earlier requests have completed; otherwise a long
+    // poll could block the other connections.
     if (!slots_.empty() && buffer_.would_overdraw()) {
       timers_.set_incomplete(false);
       co_await changed_.wait_until(shard_.shard.now_us() + memory_recheck_us);
@@ -294,8 +298,8 @@ task<void> ClientSession::serve(Frame frame, Slot& slot) {
   response_ready_.notify_all();
 }
 
-// Appends the bytes and file ranges of a response in the order in which they must be sent. Returns the size of the
-// ranges.
+// Appends a response's in-memory bytes and file ranges to `parts`, in the order in which they must be sent. Returns the
+// total size of the file ranges in bytes.
 static size_t append_parts(const broker::Reply& response, std::vector<runtime::OutputPart>& parts) {
   ByteView rest = response.frame;
   size_t done = 0;
@@ -345,7 +349,7 @@ task<void> ClientSession::write_responses() {
     timers_.record_activity();
     changed_.notify_all();
     if (closes) {
-      close("a request that has no response failed");
+      close("a failed request, such as an acks=0 produce or a SASL exchange, requires a disconnect");
       break;
     }
     if (!slots_.empty() && slots_.front().finished && slots_.front().response.rejection) {

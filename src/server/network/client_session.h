@@ -1,8 +1,8 @@
 // ClientSession: serves one client connection.
 //
-// Reads frames, starts a request for each, and sends the responses in request order. Produce and Fetch requests may run
-// concurrently; any other request waits for all earlier ones. A protocol violation closes the connection. Runs on the
-// connection's shard. See docs/internals/requests.md.
+// Reads frames, starts a request for each frame, and sends the responses in request order. Produce and Fetch requests
+// may run concurrently; any other request waits for all earlier requests. A protocol violation closes the connection.
+// Runs on the connection's shard. See docs/internals/requests.md.
 #pragma once
 
 #include <cstdint>
@@ -66,7 +66,7 @@ class ClientSession {
  private:
   struct Slot {
     broker::Reply response;
-    broker::RequestMemory::Charge memory;  // for the response
+    broker::RequestMemory::Charge memory;  // memory charged for the response
     bool overlaps = false;
     bool finished = false;
   };
@@ -91,7 +91,7 @@ class ClientSession {
   broker::Broker& broker_;
   broker::ApiShard& shard_;
   std::unique_ptr<runtime::Connection> connection_;
-  tls::Connection* tls_ = nullptr;  // the same connection, if its listener uses TLS
+  tls::Connection* tls_ = nullptr;  // points to `connection_` if the listener uses TLS; otherwise null
   broker::ClientConnection client_;
   MemoryBudget& budget_;
   PendingLogins& logins_;
@@ -102,14 +102,14 @@ class ClientSession {
   const SessionLimits& limits_;
   SessionCounters& counters_;
   FrameBuffer buffer_;
-  std::deque<Slot> slots_;  // requests in order; serve() keeps a reference to its slot, which stays valid in a deque
+  std::deque<Slot> slots_;  // in request order; a deque keeps serve()'s reference to its slot valid
   size_t in_flight_ = 0;    // number of in-flight requests
   size_t exclusive_ = 0;    // number of in-flight requests that must run alone
   bool reading_ = true;
   bool closed_ = false;
   bool is_closing_ = false;  // a pending response will close the connection, so serve no more requests
   SessionTimers timers_;
-  runtime::Signal changed_;         // a request has finished, responses were sent, or the connection is closed
+  runtime::Signal changed_;         // signaled when a request finishes, responses are sent, or on close
   runtime::Signal response_ready_;  // wakes the writer
   runtime::Scope requests_;
 };

@@ -9,7 +9,7 @@ namespace moldau::server {
 
 // Kafka measures over quota.window.num = 11 one-second windows, of which ten are complete.
 static constexpr double burst_s = 10;
-static constexpr int64_t recheck_us = 1'000'000;  // for a rate of 0, in case the limit changes
+static constexpr int64_t recheck_us = 1'000'000;  // poll interval while the rate limit is 0, in case it changes
 
 void ConnectionQuotas::Bucket::refill(int32_t rate_per_s, int64_t now_us) {
   const double limit = std::max(rate_per_s * burst_s, 1.0);

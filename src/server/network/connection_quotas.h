@@ -2,9 +2,9 @@
 // (KIP-402, KIP-612). Performs no I/O; runs on shard 0.
 //
 // When the node or a listener reaches a limit, new connections wait in the kernel's accept queue. When an IP address
-// exceeds its count or rate, its new connections are closed. With multiple listeners, the inter-broker listener is
-// exempt from the node-wide limits. A broker can therefore connect to a full node, after which a client connection must
-// be closed (has_excess).
+// exceeds its connection count or rate, its new connections are closed. With multiple listeners, the inter-broker
+// listener is exempt from the node-wide limits. A broker can therefore connect to a node that has reached
+// max.connections, and a client connection must then be closed (see exceeds_max_connections()).
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ struct ConnectionLimits {
   struct ListenerLimits {
     int32_t max_connections = no_limit;          // listener.name.X.max.connections
     int32_t max_creation_rate_per_s = no_limit;  // listener.name.X.max.connection.creation.rate
-    bool is_protected = false;                   // inter.broker.listener.name
+    bool is_protected = false;                   // true for inter.broker.listener.name
   };
   std::vector<ListenerLimits> listeners;  // indexed by listener
 };
@@ -59,8 +59,8 @@ class ConnectionQuotas {
   [[nodiscard]] int32_t total() const { return total_; }
 
  private:
-  // A token bucket: the number of connections that may be accepted now. It holds up to ten seconds' worth, like Kafka's
-  // ten full windows.
+  // A token bucket with one token per connection that may be accepted. The bucket holds up to ten seconds' worth of
+  // tokens, matching Kafka's ten complete quota windows.
   struct Bucket {
     double tokens = 0;
     int64_t last_refill_us = INT64_MIN;
@@ -82,7 +82,7 @@ class ConnectionQuotas {
   Bucket bucket_;
   std::map<std::string, int32_t, std::less<>> by_host_;
   std::map<std::string, Bucket, std::less<>> buckets_by_host_;  // only for addresses with a rate quota
-  size_t next_sweep_ = 0;                                       // sweep when the map reaches this size
+  size_t next_sweep_ = 0;                                       // map size at which idle buckets are removed
 };
 
 }  // namespace moldau::server

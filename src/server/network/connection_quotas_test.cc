@@ -50,7 +50,8 @@ TEST(ConnectionQuotas, a_listener_has_its_own_limit) {
   limits.listeners[1].max_connections = 1;
   quotas.set_limits(limits);
   EXPECT_TRUE(quotas.admit(1, "a", 0));
-  EXPECT_EQ(quotas.wait(1, 0).bound, LimitKind::listener) << "exempt from the node's limit, not from its own";
+  EXPECT_EQ(quotas.wait(1, 0).bound, LimitKind::listener)
+      << "the inter-broker listener is exempt only from the node-wide limit";
   EXPECT_EQ(quotas.wait(0, 0).bound, LimitKind::none);
 }
 

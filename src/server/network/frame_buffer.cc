@@ -9,7 +9,7 @@
 namespace moldau::server {
 
 static constexpr size_t size_prefix_bytes = 4;
-static constexpr size_t max_trusted_bytes = 2 << 20;  // the most that is allocated based on a declared size alone
+static constexpr size_t max_trusted_bytes = 2 << 20;  // max allocation based only on a frame's declared size
 static constexpr size_t min_read_bytes = 2048;        // a smaller read is not worth a system call
 
 Block::Block(MemoryBudget& budget, size_t capacity, bool overdraws)
@@ -53,13 +53,13 @@ result<std::optional<Frame>, FrameError> FrameBuffer::next() {
 }
 
 size_t FrameBuffer::target_capacity() const {
-  // Large frames usually follow each other. Start them in a small block, because the bytes that arrive before the size
-  // is known must be copied to the frame's own block.
+  // A large frame is usually followed by another large frame. Start the next frame in a small block, because the bytes
+  // that arrive before the frame size is known must be copied to the frame's own block.
   const bool many_small = busy_ && last_frame_bytes_ <= default_block_bytes;
   const size_t base_capacity = many_small && budget_->has_room() ? default_block_bytes : initial_block_bytes;
   if (next_frame_bytes_ <= base_capacity) return base_capacity;
-  // The block of a large frame grows as its bytes arrive: it has room for twice the bytes received, but not for more
-  // than the frame.
+  // The block for a large frame grows as data arrives: the block has room for twice the bytes received so far, up to
+  // the frame size.
   const size_t trusted = budget_->has_room(max_trusted_bytes) ? std::min(2 * last_frame_bytes_, max_trusted_bytes) : 0;
   return std::min(next_frame_bytes_, std::max({4 * default_block_bytes, 2 * pending_bytes(), trusted}));
 }
@@ -69,7 +69,8 @@ bool FrameBuffer::has_room() const {
   const size_t free = block_ ? block_->capacity() - end_ : 0;
   if (free == 0) return false;
   if (next_frame_bytes_ == 0) return free >= min_read_bytes;
-  // A large frame fills its block before it moves, so that each byte is copied less than twice on average.
+  // A large frame moves to a larger block only once its current block is full, so that each byte is copied less than
+  // twice on average.
   const bool has_own_block = begin_ == 0 && block_->capacity() > default_block_bytes;
   return free >= next_frame_bytes_ - pending_bytes() ||
          (has_own_block && !MOLDAU_MUTANT("large-frame-copied-at-each-read"));
@@ -86,8 +87,8 @@ void FrameBuffer::shrink() {
     block_ = nullptr;
 }
 
-// Returns the free part of the block. For a large frame, returns only enough to complete it, so that the next frame
-// starts in its own block.
+// Returns the free part of the block. For a large frame, returns only enough space to complete that frame, so that the
+// next frame starts in its own block.
 MutableByteView FrameBuffer::offer() {
   const size_t free = block_->capacity() - end_;
   offered_bytes_ = next_frame_bytes_ > default_block_bytes ? std::min(free, next_frame_bytes_ - pending_bytes()) : free;
@@ -96,8 +97,8 @@ MutableByteView FrameBuffer::offer() {
 
 // Returns space for the next read, using the first case that applies:
 // 1. The block has free space: use it.
-// 2. No request references the block, and the incomplete frame fits if moved to its start: move the frame.
-// 3. Copy the incomplete frame to a larger block. A block that overdraws the budget is sized for the whole frame.
+// 2. No request references the block, and the incomplete frame fits at the start of the block: move the frame there.
+// 3. Copy the incomplete frame to a larger block. A block that overcommits the budget is sized for the whole frame.
 MutableByteView FrameBuffer::space() {
   const size_t pending = pending_bytes();
   shrink();  // the connection may now be idle for a long time

@@ -1,9 +1,9 @@
 // FrameBuffer: reads the bytes of a connection into large blocks, and returns complete frames without copying them.
 //
-// A frame is a 4-byte big-endian size followed by that many bytes. It shares ownership of its block, so a request's
-// bytes remain valid while the connection continues reading. Memory grows with the bytes received, not with the
-// declared size: a client that declares 100 MB and sends ten bytes uses 16 KiB. After a large frame, up to 2 MiB is
-// preallocated for the next.
+// A frame is a 4-byte big-endian size followed by that many bytes. Each frame shares ownership of its block, so a
+// request's bytes remain valid while the connection continues reading. Memory grows with the bytes received, not with
+// the declared size: a client that declares 100 MB and sends ten bytes uses 16 KiB. After a large frame, up to 2 MiB is
+// preallocated for the next frame.
 //
 // Owned by a ClientSession, on its shard.
 #pragma once
@@ -19,7 +19,7 @@
 
 namespace moldau::server {
 
-// Memory for frames. It counts against the budget until the last frame in it is released.
+// A buffer that holds received frames. The block counts against the memory budget until its last frame is released.
 class Block {
  public:
   Block(MemoryBudget& budget, size_t capacity, bool overdraws);
@@ -51,7 +51,7 @@ class FrameBuffer {
 
   FrameBuffer(MemoryBudget& budget, uint32_t max_frame_bytes);
 
-  // Applies to subsequent blocks and frames.
+  // Sets the memory budget and maximum frame size for subsequent blocks and frames.
   void set_limits(MemoryBudget& budget, uint32_t max_frame_bytes) {
     budget_ = &budget;
     max_frame_bytes_ = max_frame_bytes;
@@ -80,7 +80,7 @@ class FrameBuffer {
   [[nodiscard]] size_t next_frame_bytes() const { return next_frame_bytes_; }
   // How many bytes of the incomplete frame have arrived.
   [[nodiscard]] size_t pending_bytes() const { return end_ - begin_; }
-  // The bytes of the incomplete frame, for diagnosing an invalid one.
+  // The received bytes of the incomplete frame, used to diagnose an invalid frame.
   [[nodiscard]] ByteView pending() const {
     return block_ ? ByteView(block_->data() + begin_, end_ - begin_) : ByteView();
   }
@@ -100,7 +100,7 @@ class FrameBuffer {
   size_t offered_bytes_ = 0;     // the size of the last space()
   size_t next_frame_bytes_ = 0;  // see next_frame_bytes()
   size_t last_frame_bytes_ = 0;  // the size of the frame that next() returned last
-  bool busy_ = false;            // the last read filled all of its space, so offer more
+  bool busy_ = false;            // the last read filled the buffer, so use larger blocks
 };
 
 }  // namespace moldau::server

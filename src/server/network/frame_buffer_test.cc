@@ -26,7 +26,7 @@ void feed(FrameBuffer& buffer, ByteView bytes) {
   }
 }
 
-TEST(FrameBuffer, returns_whole_frames_however_the_bytes_arrive) {
+TEST(FrameBuffer, reassembles_frames_from_arbitrary_reads) {
   std::mt19937 random(1);
   MemoryBudget budget(64 << 20);
   FrameBuffer buffer(budget, 10 << 20);
@@ -91,7 +91,7 @@ TEST(FrameBuffer, preallocates_for_frame_as_large_as_previous) {
     const auto whole = buffer.next();
     ASSERT_TRUE(whole && *whole && equal((*whole)->bytes, ByteView(frame).subspan(4)));
   }
-  // For a larger frame it offers at most 2 MiB.
+  // For a larger frame, the buffer preallocates at most 2 MiB.
   feed(buffer, from_hex("05f5e100"));
   ASSERT_FALSE(buffer.next()->has_value());
   EXPECT_LE(buffer.space().size(), 2U << 20);
@@ -106,7 +106,7 @@ TEST(FrameBuffer, keeps_no_large_block_between_requests) {
   EXPECT_LE(budget.used_bytes, FrameBuffer::default_block_bytes);
 }
 
-TEST(FrameBuffer, starts_the_next_frame_after_a_large_one_in_another_block) {
+TEST(FrameBuffer, frame_after_a_large_frame_starts_in_a_new_block) {
   MemoryBudget budget(64 << 20);
   FrameBuffer buffer(budget, 100 << 20);
   feed(buffer, ByteView(frame_of(300'000, 1)).first(200'000));
@@ -162,7 +162,7 @@ TEST(FrameBuffer, copies_a_large_frame_that_arrives_in_pieces_less_than_twice) {
   EXPECT_LT(copied_bytes, 2 * frame.size());
 }
 
-TEST(FrameBuffer, one_frame_at_a_time_may_overdraw_the_budget) {
+TEST(FrameBuffer, one_frame_at_a_time_may_overcommit_the_budget) {
   MemoryBudget budget(100'000);
   FrameBuffer first(budget, 1 << 20);
   FrameBuffer second(budget, 1 << 20);

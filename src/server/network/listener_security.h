@@ -23,7 +23,7 @@ struct ListenerSecurity {
   security::PrincipalMapping principal_mapping;
   security::SaslListenerPtr sasl;                      // null: no SASL
   std::shared_ptr<oauth::ProviderKeys> provider_keys;  // null: no OAUTHBEARER
-  metadata::ConfigMap authentication;                  // the authentication_settings() it was built from
+  metadata::ConfigMap authentication;                  // the authentication_settings() used to build this
 };
 using ListenerSecurityPtr = std::shared_ptr<const ListenerSecurity>;
 

@@ -24,7 +24,7 @@ std::unique_ptr<std::byte[]> BlockCache::acquire(size_t& capacity) {
 
 void BlockCache::release(std::unique_ptr<std::byte[]> memory, size_t capacity) {
   if (capacity < min_block_bytes || capacity > max_cached_bytes) return;
-  // Drop the oldest first: the newest is still in the CPU's cache, and has the size that clients use now.
+  // Evict the oldest blocks first: the newest block is still in the CPU cache, and matches the current request size.
   while (cached_bytes_ + capacity > max_cached_bytes) {
     cached_bytes_ -= blocks_.front().capacity;
     blocks_.erase(blocks_.begin());

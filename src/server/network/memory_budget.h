@@ -1,8 +1,9 @@
 // MemoryBudget: limits the memory for requests on one shard.
 //
-// Owned by ShardSessions and used only on its shard. Small blocks are counted but never wait, so every connection can
-// always send a request of ordinary size. A connection that needs a large block waits until it fits. To prevent
-// deadlock among incomplete frames, one frame at a time may overdraw the budget.
+// Owned by ShardSessions and used only on its shard. Small blocks count against the budget but are allocated without
+// waiting, so every connection can always send a request of ordinary size. A connection that needs a large block waits
+// until the block fits in the budget. One frame at a time may overcommit the budget; otherwise incomplete frames could
+// use up the budget and deadlock.
 #pragma once
 
 #include <cstddef>
@@ -40,8 +41,8 @@ struct MemoryBudget {
 
   size_t limit_bytes;
   size_t used_bytes = 0;
-  bool is_overdrawn = false;  // a block not counted in `used_bytes` exceeds the budget
-  BlockCache cache;           // not counted as used
+  bool is_overdrawn = false;  // one block, not counted in `used_bytes`, exceeds the budget
+  BlockCache cache;           // cached blocks are not counted in `used_bytes`
   runtime::Signal freed;
 
   void acquire(size_t bytes) { used_bytes += bytes; }

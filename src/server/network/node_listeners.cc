@@ -80,8 +80,8 @@ task<void> NodeListeners::reconcile() {
   const runtime::Mutex::Guard guard = co_await update_mutex_.lock();
   if (is_stopping_) co_return;
   configured_.config = effective_;
-  // Dynamic configs may be invalid: this node does not validate changes sent directly to a controller or made while it
-  // was down, and its static config may have changed since.
+  // Dynamic configs may be invalid. This node cannot validate changes that were sent directly to a controller or made
+  // while the node was down, and its static config may have changed after a dynamic config was validated.
   std::vector<std::string> problems;
   for (const auto& [name, value] : configured_.config)
     if (const auto checked = metadata::check_java_classes(name, value); !checked)
@@ -103,14 +103,16 @@ task<void> NodeListeners::reconcile() {
   watch();
 }
 
-// A protocol change counts as a new listener, since one metadata update may combine a removal and a re-addition.
+// Closes the listeners that are not in `desired`. A listener whose security protocol changed is closed too, since one
+// metadata update may combine the listener's removal and re-addition.
 task<void> NodeListeners::remove_all_but(const std::vector<ListenerEndpoint>& desired) {
   for (const ListenerEndpoint& listener : configured_.endpoints) {
     const auto found = std::ranges::find(desired, listener.name, &ListenerEndpoint::name);
     if (found != desired.end() && found->protocol == listener.protocol) continue;
     broker_acceptor_.close(listener.name);
     set_limits();
-    // Remove the security first, so that a connection still in transit to a shard finds none and is closed.
+    // Remove the ListenerSecurity before closing the sessions. A connection that is still being handed to a shard then
+    // finds no ListenerSecurity and is closed as well.
     co_await security_.remove(listener.name);
     co_await close_sessions_(listener.name);
     log_info("closed listener {}: it was removed from the dynamic config `listeners`", listener.name);
@@ -155,7 +157,8 @@ void NodeListeners::publish(std::vector<std::string> problems) {
   status_.store(std::make_shared<const ListenerStatus>(std::move(next)));
 }
 
-// Polls, because certificate files can change and ports can become free without a config change.
+// Reconciles the listeners periodically, because certificate files can change and ports can become free without a
+// config change.
 void NodeListeners::watch() {
   warn_of_expiry();
   if (is_watching_ || (!security_.uses_certificates() && status()->problems.empty())) return;

@@ -21,8 +21,8 @@ namespace moldau::server {
 
 struct ListenerStatus {
   metadata::NodeConfig node;                // `network.listeners` holds the open, advertised listeners
-  std::vector<runtime::Address> addresses;  // their bound addresses, in the same order
-  std::vector<std::shared_ptr<const tls::Context>> certificates;  // same order; null without TLS
+  std::vector<runtime::Address> addresses;  // bound address of each of those listeners
+  std::vector<std::shared_ptr<const tls::Context>> certificates;  // per listener; null without TLS
   metadata::ConfigMap config;                                     // the effective configuration
   std::vector<std::string> problems;                              // one message per unapplied setting
   bool has_secure_listener = false;  // any listener uses TLS or SASL, even if closed or not advertised
@@ -39,11 +39,11 @@ class NodeListeners {
     std::function<void()> close_one;                                      // see Acceptor::on_excess
   };
 
-  // `config` and `security` must outlive this.
+  // `config` and `security` must outlive this object.
   NodeListeners(runtime::Environment& environment, const metadata::LoadedConfig& config, NodeSecurity& security,
                 MetricRegistry& metrics, SessionCallbacks sessions);
 
-  // Binds the statically configured listeners. Their security must already be loaded.
+  // Binds the statically configured listeners. NodeSecurity::load() must have been called first.
   [[nodiscard]] Status open();
   // Validates a proposed effective configuration.
   [[nodiscard]] runtime::task<Status> check(metadata::EffectiveConfig effective) const;
@@ -56,7 +56,7 @@ class NodeListeners {
   [[nodiscard]] runtime::task<void> join();
   void close();
 
-  // Thread-safe.
+  // Returns a snapshot of the listeners' current state. Thread-safe.
   [[nodiscard]] std::shared_ptr<const ListenerStatus> status() const { return status_.load(); }
 
  private:

@@ -82,7 +82,7 @@ class ListenerClient {
     if (connection == nullptr) co_return "no connection";
     const auto response = co_await connection->call<protocol::IncrementalAlterConfigsResponse>(std::move(request));
     if (!response) co_return response.error().to_string();
-    co_await runtime::sleep_ms(2000);  // until the broker has applied it
+    co_await runtime::sleep_ms(2000);  // wait for the broker to apply the change
     const auto& result = response->message.responses.at(0);
     if (result.error_code == protocol::ErrorCode::none) co_return "";
     EXPECT_EQ(result.error_code, protocol::ErrorCode::invalid_request);
@@ -144,7 +144,7 @@ TEST(NodeListeners, listener_can_be_added_rebound_and_removed_and_survives_resta
   restart_broker(cluster);
   run_listener_client(cluster, [](ListenerClient& client) -> task<void> {
     const auto inner = co_await client.open({"10.0.0.1", 9092});
-    std::vector<ListenerClient::Connection> outer;  // on both shards
+    std::vector<ListenerClient::Connection> outer;  // enough connections to cover both shards
     for (int i = 0; i < 4; ++i) outer.push_back(co_await client.open({"10.0.0.1", 9095}));
     for (const auto& connection : outer) EXPECT_TRUE(co_await client.is_served(connection));
     const SettingChanges removal{{"listeners", std::nullopt}};
@@ -231,7 +231,7 @@ TEST(NodeListeners, invalid_dynamic_configs_are_reported_and_leave_no_listener_u
   });
   restart_broker(cluster);
   run_listener_client(cluster, [](ListenerClient& client) -> task<void> {
-    EXPECT_FALSE(co_await client.is_served(9094)) << "the static config has it as plaintext";
+    EXPECT_FALSE(co_await client.is_served(9094)) << "the listener must not fall back to its static plaintext config";
   });
   EXPECT_THAT(cluster.problems(1), ElementsAre(HasSubstr("listener OUTER is not open: ssl.keystore.location")));
   run_listener_client(cluster, [](ListenerClient& client) -> task<void> {

@@ -171,7 +171,8 @@ task<Status> NodeSecurity::check(std::vector<ListenerEndpoint> listeners, metada
   co_return Status{};
 }
 
-// A failed load is retried, because a certificate may become valid. `purpose` is used in messages.
+// Reloads the certificates if their files or settings have changed. A failed load is retried on the next call, because
+// a certificate may become valid later. `purpose` is used in messages.
 task<Status> NodeSecurity::reload_certificates(tls::Context& context, tls::Settings settings, std::string listener_name,
                                                std::string_view purpose) {
   if (co_await context.is_current(environment_.files(), settings)) co_return Status{};

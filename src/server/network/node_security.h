@@ -1,8 +1,8 @@
-// NodeSecurity: the security of each listener and of this node's outbound connections.
+// NodeSecurity: the TLS and SASL configuration of each listener and of this node's outbound connections.
 //
 // Owned by the node and created first. Loaded and updated on shard 0 by one task at a time, and read on every shard.
-// Certificates and client authentication can change at run time. Inter-node authentication cannot, because nodes need
-// it to fetch the metadata that holds dynamic configs.
+// Certificates and client authentication can change at run time. Inter-node authentication cannot change, because a
+// node must authenticate before it can fetch the metadata that holds the dynamic configs.
 #pragma once
 
 #include <atomic>

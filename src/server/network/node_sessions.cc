@@ -29,7 +29,8 @@ void NodeSessions::start() {
           ? network.queued_max_request_bytes
           : moldau_config.request_memory_bytes.value_or(static_cast<int64_t>(plan.frames_bytes));
   const auto memory_per_shard = static_cast<size_t>(memory_bytes) / broker_.shards.size();
-  // No memory can be reserved for brokers if they share a listener with clients.
+  // Request memory can be reserved for inter-broker requests only if brokers have a listener that is separate from the
+  // clients' listeners.
   const std::string reserved = network.listeners.size() > 1 ? network.inter_broker_listener_name : std::string();
   for (const auto& shard : broker_.shards)
     shards_.push_back(std::make_unique<ShardSessions>(broker_, *shard, security_, limits, memory_per_shard, reserved));

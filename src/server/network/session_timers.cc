@@ -4,7 +4,7 @@
 
 namespace moldau::server {
 
-static constexpr int64_t min_bytes_per_s = 16 << 10;  // for requests that take longer than the timeout
+static constexpr int64_t min_bytes_per_s = 16 << 10;  // minimum rate for requests that exceed the receive timeout
 
 SessionTimers::SessionTimers(const SessionDeadlines& deadlines, Session session)
     : deadlines_(deadlines), session_(std::move(session)) {}

@@ -32,7 +32,8 @@ class SessionTimers {
   void record_activity();
   [[nodiscard]] int64_t last_activity_us() const { return last_activity_us_; }
 
-  // Call after each read. A request's receive timeout starts at its first byte.
+  // Call after each read with whether a request is partially received. A request's receive timeout starts at its first
+  // byte.
   void set_incomplete(bool is_incomplete);
   // Extends the receive deadline by the time for which the node itself delayed the request.
   void extend_deadline(int64_t waited_us);

@@ -6,7 +6,8 @@ namespace moldau::server {
 
 using runtime::task;
 
-// Inter-broker requests contain no records, so this is enough.
+// The memory budget of the inter-broker listener. Inter-broker requests contain no records, so a small budget is
+// enough.
 static constexpr size_t reserved_memory_bytes = 16 << 20;
 
 static SessionCounters make_counters(MetricRegistry& metrics) {
@@ -75,7 +76,7 @@ bool ShardSessions::close_one() {
 void ShardSessions::close_listener(std::string_view listener_name) {
   const auto open = open_;  // copied, because closing a session may remove it
   for (const auto& [number, session] : open)
-    if (open_.contains(number) && session->listener_name() == listener_name) session->close("its listener was removed");
+    if (open_.contains(number) && session->listener_name() == listener_name) session->close("the listener was removed");
 }
 
 task<void> ShardSessions::stop() {

@@ -14,8 +14,8 @@ namespace moldau::server {
 
 class ShardSessions {
  public:
-  // `reserved_listener` is the inter-broker listener. Its requests have a separate budget, which clients cannot
-  // exhaust.
+  // `reserved_listener` is the inter-broker listener. Requests on that listener have a separate memory budget, which
+  // clients cannot exhaust.
   ShardSessions(broker::Broker& broker, broker::ApiShard& shard, const NodeSecurity& security,
                 const SessionLimits& limits, size_t request_memory_bytes, std::string reserved_listener);
 

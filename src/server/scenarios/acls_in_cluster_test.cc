@@ -52,9 +52,10 @@ task<ErrorCode> request_topic_metadata(Cluster& cluster, int broker, std::string
 task<void> acls_scenario(Cluster& cluster) {
   constexpr int8_t alter = 7;
   constexpr int8_t describe = 8;
-  co_await runtime::sleep_ms(2000);  // until every broker is in the metadata
+  co_await runtime::sleep_ms(2000);  // wait until every broker is in the metadata
   co_await cluster.metadata(std::nullopt);
-  // Authorize the nodes first. They need no ACL until the cluster resource has one.
+  // Authorize the nodes first: as soon as the cluster resource has any ACL, allow.everyone.if.no.acl.found no longer
+  // covers them.
   EXPECT_EQ(co_await create_acl_via(cluster, 1, acl_on_cluster(all_operations, allow, "10.0.0.0/16")), ErrorCode::none);
   for (int broker = 1; broker <= 3; ++broker) {
     client::Acl acl = acl_on_cluster(describe, deny, "10.0.9.0/24");
@@ -89,7 +90,7 @@ TEST(AclsInCluster, are_enforced_on_controller_once_acknowledged) {
   for (int broker = 1; broker <= 3; ++broker) {
     TestCluster cluster(3, 1, with_authorizer, TestCluster::Controllers::every_broker);
     ASSERT_TRUE(cluster.run_until_ready());
-    cluster.world.off_shard_ms = 300;  // time to index the ACLs
+    cluster.world.off_shard_ms = 300;  // simulated time to build the ACL index
     cluster.run_client([broker](Cluster& client) -> task<void> {
       co_await runtime::sleep_ms(2000);
       co_await client.metadata(std::nullopt);
@@ -102,7 +103,7 @@ TEST(AclsInCluster, are_enforced_on_controller_once_acknowledged) {
   }
 }
 
-TEST(AclsInCluster, a_controller_that_applies_them_slowly_still_responds) {
+TEST(AclsInCluster, controller_responds_even_if_applying_acls_is_slow) {
   TestCluster cluster(3, 1, with_authorizer, TestCluster::Controllers::first_broker);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&cluster](Cluster& client) -> task<void> {

@@ -90,7 +90,8 @@ TEST_F(BrokenLinks, transactions_continue_during_partition_between_two_nodes) {
   expect_full_isr();
 }
 
-// Once it leads no partitions, no follower needs to fetch from it.
+// A fenced broker leads no partitions, so no follower fetches from it. Its peers must still report it as unreachable,
+// or it would be unfenced.
 TEST_F(BrokenLinks, broker_that_accepts_no_connections_stays_fenced) {
   const auto listener = wire.listener_at({cluster.machine(1).host, 9092});
   wire.unlisten(*listener);

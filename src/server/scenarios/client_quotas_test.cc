@@ -32,7 +32,7 @@ const std::string windows = "quota.window.num=3\n";
 task<void> make_quota_topic(Cluster& cluster, int32_t partitions) {
   const auto created = co_await client::create_topic(cluster, {.name = "t", .partitions = partitions});
   EXPECT_TRUE(created) << created.error().to_string();
-  co_await runtime::sleep_ms(500);  // until all brokers have the topic
+  co_await runtime::sleep_ms(500);  // wait until all brokers have the topic
 }
 
 task<void> set_quota(Cluster& cluster, std::string key, double value) {
@@ -133,14 +133,14 @@ TEST(ClientQuotas, replication_is_exempt) {
   });
 }
 
-// KIP-599.
+// Controller mutation quotas (KIP-599).
 TEST(ClientQuotas, mutation_quota_violator_is_served_after_throttle_time) {
   TestCluster world(1);
   world.world.wire().faults.slow = 0;
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
     co_await set_quota(cluster, "controller_mutation_rate", 1);
-    co_await make_quota_topic(cluster, 16);  // five more than the burst allows
+    co_await make_quota_topic(cluster, 16);  // five partitions more than the burst allows
     protocol::CreateTopicsRequest request;
     request.topics.push_back({.name = "next", .num_partitions = 1, .replication_factor = 1});
     const auto rejected = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);

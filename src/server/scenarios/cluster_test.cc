@@ -43,7 +43,7 @@ TEST(Cluster, broker_with_full_disk_fails_over) {
     });
     if (!is_leader) full = full % 3 + 1;
     runtime::simulated::Disk& disk = cluster.machine(full).disk;
-    disk.capacity_bytes = disk.used_bytes() + 20'000;  // less than the node reserves for itself
+    disk.capacity_bytes = disk.used_bytes() + 20'000;  // less free space than the node's disk reserve
     cluster.world.run_for(4 * TestCluster::second_us);
     cluster.run_client([&](Cluster& client) -> task<void> {
       EXPECT_NE(co_await leader_of(client), full);
@@ -113,8 +113,8 @@ int32_t write_to_both(TestCluster& cluster, ProduceResults& sent) {
   return leader;
 }
 
-// After the controller has fenced both brokers, restarts the broker that lost records first, to favor it in the
-// election.
+// Waits until the controller has fenced both brokers. Then restarts `stale_broker`, which lost records, before the
+// other broker, to give the stale broker the best chance of being elected.
 void expect_no_loss_if_restarted_first(TestCluster& cluster, int32_t stale_broker, const ProduceResults& sent,
                                        int64_t head_start_s = 10) {
   cluster.world.run_for(15 * TestCluster::second_us);
@@ -139,7 +139,8 @@ TEST(Cluster, a_broker_that_lost_unflushed_records_is_not_elected) {
   const auto file = first_segment_of(cluster, follower);
   file->cached = file->durable = {};  // no data survived the power loss
   file->min_size_bytes = 0;
-  ASSERT_EQ(cluster.machine(follower).disk.remove("/data/.moldau_seal"), 0);  // the seal would also reveal the loss
+  // The seal would also reveal the data loss.
+  ASSERT_EQ(cluster.machine(follower).disk.remove("/data/.moldau_seal"), 0);
   cluster.world.run_for(15 * TestCluster::second_us);
   cluster.kill(leader);
   expect_no_loss_if_restarted_first(cluster, follower, sent, 40);  // longer than the log comparison timeout
@@ -196,7 +197,8 @@ TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {
   });
 }
 
-// Otherwise the controller would no longer elect the broker, which may be the only replica with all records.
+// Without the clean shutdown marker, the controller would no longer elect the broker, which may be the only replica
+// with all records.
 TEST(InterruptedStart, keeps_clean_shutdown_marker_with_new_broker_epoch) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     TestCluster cluster(1, seed);
@@ -244,7 +246,8 @@ task<void> request_end_offset(runtime::Environment& environment, int32_t broker,
   co_await reader.join();
 }
 
-// Messages that were sent before the pause and are read after it do not prove that the broker is still the leader.
+// Messages that were sent before the process paused, and are read after it resumes, do not prove that the broker is
+// still the leader.
 TEST(Cluster, paused_leader_serves_no_stale_offsets_after_resuming) {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     SCOPED_TRACE(seed);

@@ -26,7 +26,8 @@ Volume copy_of(const Disk& disk) {
   return volume;
 }
 
-// Rewrites only the files that differ, so that the run file of a crashed process remains valid.
+// Restores the disk's files to `volume`. Rewrites only the files that differ, so that the run file of a crashed process
+// remains valid.
 void restore(Disk& disk, const Volume& volume) {
   const Volume before = copy_of(disk);
   for (const auto& [path, bytes] : before) {

@@ -69,7 +69,8 @@ TEST(DynamicSettings, producer_id_expiration_applies_to_open_logs) {
       2, {"producer.id.expiration.check.interval.ms=1000"});
 }
 
-// The controller handles topic resources. The broker handles its logger and duplicate resources, and does so first.
+// The controller handles the topic resources. The broker handles the broker logger resource and the duplicate resources
+// locally before forwarding, so the results must be reordered.
 TEST(DynamicSettings, results_are_in_request_order) {
   with_broker([](TestBroker& broker) -> task<void> {
     using metadata::ResourceType;

@@ -1,5 +1,5 @@
-// A broker with a failed log directory shuts down only if it cannot notify the controller, which would otherwise keep
-// it as the leader of partitions that it cannot serve (KIP-858).
+// A broker with a failed log directory shuts down only if it cannot report the failure to the controller. If the broker
+// kept running, it would remain the leader of partitions that it cannot serve (KIP-858).
 #include "replicas/directories/directory_set.h"
 #include "server/cluster_for_test.h"
 
@@ -38,7 +38,7 @@ TEST(FailedDirectory, unreported_failure_stops_broker_after_timeout) {
   world.cluster.kill(TestCluster::controller_id);
   world.fail_directory();
   EXPECT_FALSE(world.stops_within(world.timeout_us));
-  // The in-flight attempt can take up to request.timeout.ms more.
+  // The in-flight attempt to report the failure can add up to request.timeout.ms.
   EXPECT_TRUE(world.stops_within(30 * TestCluster::second_us));
 }
 

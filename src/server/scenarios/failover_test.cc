@@ -1,5 +1,5 @@
-// Measures how long producers stall when one of three combined-mode nodes with default timeouts fails. Each node fails
-// in turn, so the active controller is covered.
+// Measures how long producers stall when one of three combined-mode nodes with default timeouts fails. Each test fails
+// every node in turn, so the failure of the active controller is covered too.
 #include <array>
 
 #include "client/admin/topics.h"
@@ -104,8 +104,8 @@ class FailoverWorld {
   std::array<Progress, partition_count> partitions_;
 };
 
-// Requires a new active controller to fence its predecessor immediately, since its first periodic check is a second
-// later.
+// To pass, a new active controller must fence the previous controller's broker immediately, because its first periodic
+// session check runs only a second later.
 TEST(Failover, writes_resume_within_one_second_of_crash) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;

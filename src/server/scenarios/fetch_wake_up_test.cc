@@ -1,5 +1,5 @@
-// Fetches read only partitions that have changed, so every change must wake them up. In these tests, consumers and
-// followers use a long max wait, so a missed wake-up appears as a delay.
+// Delayed fetches read only partitions that have changed, so every change must wake up the fetches that are waiting for
+// it. In these tests, consumers and followers use a long max wait, so a missed wake-up appears as a delay.
 #include "client/admin/acls.h"
 #include "client/session_reader_for_test.h"
 #include "protocol/messages/create_acls_response.h"
@@ -95,7 +95,7 @@ TEST_F(FetchWakeUp, new_partition_does_not_wait_for_pending_fetch) {
   });
 }
 
-TEST_F(FetchWakeUp, a_new_log_start_reaches_followers_and_consumers) {
+TEST_F(FetchWakeUp, new_log_start_offset_reaches_followers_and_consumers) {
   start(3, "");
   create(3);
   start_consumer(500);

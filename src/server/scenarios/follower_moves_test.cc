@@ -38,7 +38,7 @@ task<void> move_replica(Cluster& client, int32_t broker, std::string directory) 
 task<void> set_move_rate(Cluster& client, int32_t broker, std::optional<std::string> rate) {
   std::vector<client::ConfigChange> changes{{move_rate_key, std::move(rate)}};
   EXPECT_TRUE(co_await client::alter_broker_configs(client, broker, std::move(changes)));
-  co_await runtime::sleep_ms(1000);  // until the broker has applied it
+  co_await runtime::sleep_ms(1000);  // wait for the broker to apply the new rate
 }
 
 TEST(FollowerMoves, keep_every_record_while_producers_append) {

@@ -13,7 +13,7 @@ runtime::task<void> count_turns(const bool& is_counting, size_t& turns) {
   }
 }
 
-TEST(LargeRequests, share_state_request_yields_between_partitions_when_its_turn_is_long) {
+TEST(LargeRequests, share_state_request_yields_between_partitions_when_the_event_loop_iteration_is_long) {
   constexpr size_t partitions = 100;
   runtime::simulated::World world(1);
   bool is_serving = false;

@@ -35,7 +35,7 @@ task<Tree> read_all_directories(FileSystem& files) {
   co_return tree;
 }
 
-// Names only: the contents are too long to print.
+// Lists the paths that differ between the two trees. File contents are omitted because they are too long to print.
 std::vector<std::string> differences(const Tree& before, const Tree& after) {
   std::vector<std::string> names;
   for (const auto& [name, bytes] : before)

@@ -16,7 +16,7 @@ using runtime::task;
 constexpr int64_t throttled_bytes_per_s = 100'000;
 constexpr int64_t catch_up_s = 20;  // time to replicate the topic at that rate
 
-// `side`: leader or follower.
+// Creates topic "t" with a replication throttle. `side` is "leader" or "follower".
 task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t replicas, int32_t partitions = 1) {
   EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "t",
                                                       .partitions = partitions,
@@ -35,7 +35,7 @@ task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t repl
     const auto response = co_await (*broker)->call<protocol::IncrementalAlterConfigsResponse>(request);
     EXPECT_EQ(response->message.responses.at(0).error_code, protocol::ErrorCode::none);
   }
-  co_await runtime::sleep_ms(1000);  // until both brokers have applied it
+  co_await runtime::sleep_ms(1000);  // wait for both brokers to apply the throttle
 }
 
 // Produces with acks=all; each batch is half a second's worth at the throttled rate.
@@ -89,11 +89,11 @@ TEST(ThrottledReplicas, new_replica_catches_up_at_throttled_rate) {
   }
 }
 
-TEST(ThrottledReplicas, records_that_do_not_fit_into_a_response_do_not_count) {
+TEST(ThrottledReplicas, records_omitted_from_a_response_do_not_count_against_the_throttle) {
   TestCluster world(2, 1, "replica.fetch.response.max.bytes=1\n");
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([&](Cluster& cluster) -> task<void> {
-    constexpr int32_t partitions = 4;  // on both shards
+    constexpr int32_t partitions = 4;  // enough to cover both shards
     co_await make_throttled_topic(cluster, "leader", 1, partitions);
     for (int32_t i = 0; i < partitions; ++i)
       EXPECT_TRUE(co_await client::reassign(cluster, {{{"t", i}, std::vector{1}}}));

@@ -41,7 +41,7 @@ TEST(TlsCluster, replicates_and_serves_with_only_tls_listeners) {
   cluster.run_client([&](client::Cluster& connected) -> task<void> {
     const auto created = co_await client::create_topic(connected, {.name = "orders", .replication_factor = 3});
     EXPECT_TRUE(created) << created.error().to_string();
-    while (!co_await connected.topic("orders")) co_await runtime::sleep_ms(50);  // brokers learn of it a little later
+    while (!co_await connected.topic("orders")) co_await runtime::sleep_ms(50);          // metadata propagation
     client::Producer producer(connected, {.linger_ms = 0, .allow_auto_create = false});  // with acks=all
     for (int i = 0; i < 10; ++i)
       EXPECT_TRUE(co_await producer.send({.topic = "orders", .value = Bytes(20'000)}, [&written](const auto& delivery) {

@@ -101,7 +101,7 @@ TEST(VoterChanges, unreplicated_leader_removal_does_not_stall_quorum) {
     ASSERT_TRUE(cluster.run_until_ready());
     cluster.run_client([&](Cluster& client) -> task<void> { co_await add(client, 2); });
     cluster.world.run_for(TestCluster::second_us);
-    cluster.world.pause(cluster.machine(2), TestCluster::second_us);  // so it does not get the record
+    cluster.world.pause(cluster.machine(2), TestCluster::second_us);  // node 2 must miss the removal record
     cluster.spawn_client([](Cluster& client) -> task<void> { (void)co_await client::remove_voter(client, 1); });
     cluster.world.run_for(after_ms * 1000);
     cluster.kill(1);
@@ -133,7 +133,8 @@ TEST(VoterChanges, removal_that_leaves_no_live_majority_is_rejected) {
   EXPECT_TRUE(cluster.problems(1).empty()) << "a sole voter reports no missing voters";
 }
 
-// Each removed leader knows of another removed leader. Neither may treat the other as the leader indefinitely.
+// After two leaders have been removed in a row, each of them may know the other as the last leader. Neither may keep
+// treating the other as the leader indefinitely.
 TEST(VoterChanges, removed_leaders_discover_remaining_voter) {
   for (const uint64_t seed : {1, 2, 3, 4, 5}) {
     SCOPED_TRACE(seed);
@@ -173,7 +174,8 @@ TEST(VoterChanges, controllers_auto_join_when_enabled) {
   wait_for_all();
   cluster.run_client([&](Cluster& client) -> task<void> { co_await make_topic(client, "kept"); });
 
-  // The new directory ID is a different voter, which replaces the lost one.
+  // With a new disk, the node has a new directory ID and therefore counts as a different voter, which replaces the lost
+  // voter.
   cluster.kill(2);
   cluster.world.replace_disk(cluster.machine(2));
   cluster.start(2);

@@ -72,8 +72,8 @@ task<bool> has_leaders_other_than(Cluster& client, int32_t id) {
   co_return true;
 }
 
-// Kills each node in turn, including the quorum leader, and changes the metadata while it is down.
-TEST(Voters, any_of_three_may_be_killed) {
+// Kills each node in turn, including the quorum leader, and changes the metadata while that node is down.
+TEST(Voters, quorum_survives_the_crash_of_any_one_node) {
   for (const uint64_t seed : {1, 2, 3}) {
     SCOPED_TRACE(seed);
     TestCluster cluster = three_node_cluster(seed);
@@ -92,7 +92,7 @@ TEST(Voters, any_of_three_may_be_killed) {
   }
 }
 
-// The lost voter was the active controller, so its successor has never received a fetch from it.
+// The lost voter was the active controller, so the new active controller has never received a fetch from that voter.
 TEST(Voters, lost_static_voter_is_reported_with_replacement_advice) {
   using ::testing::HasSubstr;
   TestCluster cluster = three_node_cluster();
@@ -199,7 +199,8 @@ TEST(Voters, node_rejoins_after_disk_replacement) {
   });
 }
 
-// The wiped voter may have voted for a successor that the leader does not know about yet.
+// Before its disk was wiped, the voter may have voted for a new leader that the current leader does not know about yet.
+// Its fetches therefore must not count toward the leader's majority.
 TEST(Voters, wiped_voter_does_not_sustain_leader_without_third_voter) {
   TestCluster cluster = three_node_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
@@ -219,7 +220,8 @@ TEST(Voters, wiped_voter_does_not_sustain_leader_without_third_voter) {
   EXPECT_TRUE(cluster.run_until_ready());
 }
 
-// Node 3 has missed a topic, and the disk of node 2 is new. Together they are a majority, but neither has that topic.
+// Node 3 was down when a topic was created, and node 2 has a new disk. Together they are a majority, but they must not
+// elect a leader, because neither has that topic.
 TEST(Voters, stale_and_wiped_voters_wait_for_up_to_date_voter) {
   TestCluster cluster = three_node_cluster();
   ASSERT_TRUE(cluster.run_until_ready());
@@ -267,8 +269,8 @@ task<void> request_vote(runtime::Environment& environment, Candidate& candidate)
   }
 }
 
-// NOT_CONTROLLER must be set on the envelope itself. Inside it, the error would reach the client, which cannot retry
-// with another controller.
+// NOT_CONTROLLER must be the error code of the Envelope response. In the embedded response, the error would reach the
+// client, which cannot retry with another controller.
 task<void> forward_to_each(runtime::Environment& environment, std::vector<protocol::ErrorCode>& errors) {
   protocol::CreateTopicsRequest create_request;
   create_request.topics.push_back({.name = "t", .num_partitions = 1, .replication_factor = 1});

@@ -31,7 +31,7 @@ task<result<replicas::StorageFormat, std::string>> choose_format(
 
 task<result<void, std::string>> load_and_format(replicas::DirectorySet& directories, NodeQuorum& quorum) {
   const std::string cluster_id = directories.cluster_id();
-  // Existing metadata can still fail startup, so read it before formatting the other directories.
+  // Loading an existing metadata log can still fail startup, so read the log before formatting the other directories.
   const bool is_new = directories.is_metadata_new();
   result<void, std::string> prepared = is_new ? co_await directories.format() : co_await quorum.read(cluster_id);
   if (prepared) prepared = is_new ? co_await quorum.read(cluster_id) : co_await directories.format();

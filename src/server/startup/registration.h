@@ -16,14 +16,16 @@ namespace moldau::server {
                                                                            const metadata::NodeConfig& config,
                                                                            quorum::ControllerChannel& controller);
 
-// Other brokers may have joined a cluster that started as a single node.
+// Whether any other broker is registered. Other brokers may have joined a cluster that started as a single node.
 [[nodiscard]] bool has_other_brokers(const metadata::NodeConfig& config, const metadata::MetadataImage& image);
 
-// The cluster may use feature levels that this broker does not support. Waits until they are downgraded.
+// If the cluster uses feature levels that this broker does not support, waits until those features are downgraded or
+// the node shuts down.
 [[nodiscard]] runtime::task<void> wait_for_features(const replicas::Replicas& replicas, NodeQuorum& quorum,
                                                     StartupStatus& status);
 
-// Obtains a new broker epoch, and waits until the local metadata includes it. The broker remains fenced.
+// Registers the broker to obtain a new broker epoch, and waits until the local metadata includes the registration. The
+// broker remains fenced.
 //
 // The request carries the previous broker epoch only if no acknowledged record can have been lost. Otherwise the
 // controller treats the shutdown as unclean, and removes the broker from every ISR and ELR (KIP-966).

@@ -1,4 +1,4 @@
-// StartupStatus: the step of startup or shutdown that a node is in, as /ready reports it. Thread-safe.
+// StartupStatus: a node's current startup or shutdown step, as reported by the /ready endpoint. Thread-safe.
 #pragma once
 
 #include <atomic>
