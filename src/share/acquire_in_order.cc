@@ -14,7 +14,8 @@ bool SharePartition::needs_keys(const Limits& limits) const {
          std::ranges::any_of(runs_, [](const auto& entry) { return entry.second.state == RecordState::by_key; });
 }
 
-// The end offset of the last by_key run whose keys have not been recovered since loading; 0 if there is none.
+// Returns the offset up to which the log must be scanned to recover record keys after loading: the end of the last
+// complete_or_blocked run that has not been scanned, or 0 if there is none.
 int64_t SharePartition::key_recovery_end() const {
   if (scanned_end_ >= end_) return 0;
   for (const auto& [first, run] : std::views::reverse(runs_)) {
@@ -25,8 +26,8 @@ int64_t SharePartition::key_recovery_end() const {
 }
 
 // Called when a record is gone from the log and its key was not persisted (Apache Kafka's share coordinator stores no
-// keys). Any record may have been blocked by it, so all unscanned by_key records become available, possibly causing
-// redelivery.
+// keys). The deleted record may have been blocking any later record, so all unscanned complete_or_blocked records
+// become available, possibly causing redelivery.
 void SharePartition::abort_key_recovery() {
   must_store_all_ = true;
   for (auto run = split(std::max(scanned_end_, start_)); run != runs_.end(); ++run) {
@@ -37,7 +38,7 @@ void SharePartition::abort_key_recovery() {
   }
 }
 
-// `run` must be available or acquired.
+// Returns the key hash to persist for `run`, whose records must be available or acquired.
 uint64_t SharePartition::key_to_store(const Run& run) const {
   if (MOLDAU_MUTANT("share-keys-not-stored")) return unknown_key;
   if (run.key != 0) return run.key;
@@ -74,7 +75,8 @@ bool SharePartition::acquire_in_order(const HolderPtr& holder, int64_t from, std
   return remaining > 0;
 }
 
-// Registers the record's key on first sight. Returns the record's run, or end() if the record is complete or blocked.
+// Registers the record's key the first time the record is scanned. Returns the run that contains the record, or end()
+// if the record is complete or blocked.
 SharePartition::Runs::iterator SharePartition::scan_record(const ReadRecord& record, const Limits& limits) {
   const auto& [offset, key] = record;
   const bool is_known = offset < scanned_end_;
@@ -131,7 +133,7 @@ void SharePartition::skip_undeliverable(int64_t first, int64_t last) {
   if (last >= end_) append_by_key(std::max(first, end_), last);
 }
 
-// Appends new offsets that are currently not deliverable.
+// Extends the in-flight range with offsets that are not deliverable now, because they are blocked or need no delivery.
 void SharePartition::append_by_key(int64_t first, int64_t last) {
   completed_ += last - first + 1;
   end_ = last + 1;
@@ -146,7 +148,8 @@ void SharePartition::append_by_key(int64_t first, int64_t last) {
         Run{.last = last, .state = RecordState::by_key, .write = next_write_, .next = RecordState::by_key});
 }
 
-// Moves a key's first incomplete record into its own run, so that it appears in the persisted state.
+// Makes a key's first incomplete record available. The record gets its own run, so that it appears in the persisted
+// state.
 void SharePartition::promote(uint64_t key, int64_t offset) {
   const Run& found = run_of(offset)->second;
   if (found.state != RecordState::by_key || (found.write != 0 && found.next != RecordState::by_key)) return;
@@ -156,7 +159,7 @@ void SharePartition::promote(uint64_t key, int64_t offset) {
   transition(run, RecordState::available);
 }
 
-// Promotes the key's first record that will still be incomplete after the next write.
+// Unblocks the key's first record that will still be incomplete after the next state write.
 void SharePartition::promote_next(uint64_t key) {
   for (const int64_t offset : keys_.offsets_of(key)) {
     if (!may_be_complete(run_of(offset)->second)) return promote(key, offset);

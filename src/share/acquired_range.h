@@ -22,8 +22,9 @@ inline void add(std::vector<AcquiredRange>& ranges, AcquiredRange range) {
     ranges.push_back(range);
 }
 
-// A poison record often fails the records delivered with it. So records that have used half of their delivery attempts
-// are delivered in ever smaller ranges, and finally alone. `limit` is share.delivery.count.limit.
+// A poison record often causes the records delivered with it to fail too. Records that have used half of their delivery
+// attempts are therefore delivered in ever smaller ranges, and finally one at a time. `limit` is
+// share.delivery.count.limit.
 inline bool is_poison_suspect(int16_t deliveries, int32_t limit) { return deliveries >= std::max(2, (limit + 1) / 2); }
 inline int64_t max_redelivery_size(int64_t length, int16_t deliveries, int32_t limit) {
   if (!is_poison_suspect(deliveries, limit)) return length;

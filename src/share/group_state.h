@@ -1,4 +1,4 @@
-// GroupState: the share coordinator's state for one share-partition, and its records in __share_group_state.
+// SharePartitionState: the share coordinator's state for one share-partition, and its records in __share_group_state.
 //
 // A snapshot record holds the full state, and an update record holds a delta. Keys start with the record type and
 // values with their version, both int16.
@@ -28,10 +28,10 @@ struct StateKey {
 };
 
 struct GroupState : StoredState {
-  int32_t leader_epoch = -1;  // of the partition leader that last read the state
+  int32_t leader_epoch = -1;  // epoch of the partition leader that last read the state
   int32_t delivery_complete_count = -1;
   int32_t snapshot_epoch = 0;  // incremented with each snapshot
-  int32_t updates = 0;         // since the last snapshot
+  int32_t updates = 0;         // update records since the last snapshot
   int64_t created_ms = 0;
   int64_t written_ms = 0;
 };

@@ -12,7 +12,7 @@ namespace moldau::share {
 
 class KeyOrder {
  public:
-  // Appends a record to its key's queue. Returns whether it is at the head.
+  // Appends a record to its key's queue. Returns whether the record is at the head of the queue.
   bool enqueue(uint64_t key, int64_t offset);
   // Removes a record that is complete or no longer in the log.
   void remove(uint64_t key, int64_t offset);

@@ -119,7 +119,7 @@ struct KeyOrderWorld {
 
   std::vector<int> keys;
   int64_t log_start = 0;
-  bool stores_keys = true;  // Apache Kafka's share coordinator does not
+  bool stores_keys = true;  // Apache Kafka's share coordinator does not persist key hashes
   GroupState stored = [] {
     GroupState state;
     state.start_offset = 0;
@@ -216,15 +216,16 @@ TEST(KeyOrder, deleted_record_no_longer_blocks_its_key) {
     world.store();
     EXPECT_THAT(world.fetch("a", 1), ElementsAre(1));
     if (restarts) world.restart();
-    world.remove_before(1);  // by retention
-    world.keys[1] = -1;      // by compaction
+    world.remove_before(1);  // deleted by retention
+    world.keys[1] = -1;      // deleted by compaction
     if (!restarts) world.partition.release_member("a", world.limits);
     world.store();
     EXPECT_THAT(world.accept_all(), testing::UnorderedElementsAre(3, 4, 5, 6, 7, 8));
   }
 }
 
-// The first record, with or without a key, is never acknowledged. The leader changes before and after it is deleted.
+// The first record, with or without a key, is never acknowledged. The leader changes before and after that record is
+// deleted.
 TEST(KeyOrder, accepted_records_are_not_redelivered_after_an_earlier_record_is_deleted) {
   for (const int first_key : {1, 0}) {
     for (const bool is_compacted : {false, true}) {
@@ -258,8 +259,8 @@ TEST(KeyOrder, persists_keys_again_after_a_failed_write) {
   EXPECT_THAT(world.accept_all(), IsEmpty());
 }
 
-// If a deleted record's key is unknown, later records no longer count as complete. That must be persisted for the next
-// leader.
+// If a deleted record's key is unknown, later records no longer count as complete. Their new state must be persisted
+// for the next leader.
 TEST(KeyOrder, loses_no_record_on_leader_change_after_a_deletion) {
   for (const bool is_compacted : {false, true}) {
     for (const bool fails_first : {false, true}) {
@@ -334,7 +335,7 @@ TEST(KeyOrder, can_be_turned_on_and_off_while_records_are_in_flight) {
 
 // Random members, failures, lost responses and restarts. A record is delivered only after all earlier records with its
 // key are complete. In every other run, retention and compaction delete records.
-TEST(KeyOrder, holds_under_random_faults) {
+TEST(KeyOrder, key_order_is_preserved_under_random_faults) {
   constexpr int records = 150;
   for (unsigned seed = 0; seed < static_cast<unsigned>(rounds_for_test(100)); ++seed) {
     SCOPED_TRACE(seed);
@@ -414,7 +415,7 @@ TEST(KeyOrder, holds_under_random_faults) {
           if (world.store(pick(5) != 0, pick(3) != 0))
             for (const auto& [offset, holder] : completing) done.insert(offset);
           else
-            holders.merge(completing);  // their locks are restored
+            holders.merge(completing);  // the failed write restores the members' acquisition locks
           completing.clear();
           break;
       }

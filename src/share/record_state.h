@@ -13,7 +13,9 @@ enum class RecordState : int8_t {
   acknowledged = 2,
   archiving = 3,  // rejected or at the delivery limit; the dead-letter write is pending
   archived = 4,
-  by_key = 5,  // derived from the key (see SharePartition); persisted as available with count `known_by_key`
+  // Key-ordered delivery only: the record is blocked if an earlier record with its key is incomplete, and complete
+  // otherwise (see SharePartition). Persisted as available, with the delivery count `complete_or_blocked_sentinel`.
+  by_key = 5,
 };
 inline constexpr int16_t known_by_key = -1;
 
@@ -30,7 +32,7 @@ struct StateBatch {
   int64_t last_offset = 0;
   RecordState state = RecordState::available;
   int16_t delivery_count = 0;
-  uint64_t key = unknown_key;  // for available records, with key-ordered delivery
+  uint64_t key = unknown_key;  // key hash; set only for available records with key-ordered delivery
   friend bool operator==(const StateBatch&, const StateBatch&) = default;
 };
 
@@ -76,7 +78,7 @@ inline constexpr int64_t no_start_offset = -1;  // not set yet; share.auto.offse
 struct StoredState {
   int32_t state_epoch = 0;  // incremented when the group's offsets are reset
   int64_t start_offset = no_start_offset;
-  std::vector<StateBatch> batches;  // ascending
+  std::vector<StateBatch> batches;  // in ascending offset order
 };
 
 }  // namespace moldau::share

@@ -15,14 +15,14 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr int64_t retry_ms = 1'000;  // after a failed state write
+constexpr int64_t retry_ms = 1'000;  // backoff after a failed state write
 
 enum AcknowledgeType : int8_t { gap = 0, accept = 1, release = 2, reject = 3, renew = 4 };
 
 bool is_done(RecordState state) { return is_final(state) && state != RecordState::by_key; }
 
 template <class Run>
-int64_t length_of(const Run& run) {  // takes a map entry
+int64_t length_of(const Run& run) {  // `run` is a (first offset, run) map entry
   return run.second.last - run.first + 1;
 }
 
@@ -67,7 +67,7 @@ SharePartition::SharePartition(const StoredState& stored)
   compact_runs();
 }
 
-// Returns the run that starts at `offset`, splitting the containing run if necessary.
+// Returns the run of records that starts at `offset`, splitting the run that contains `offset` if necessary.
 SharePartition::Runs::iterator SharePartition::split(int64_t offset) {
   const auto after = runs_.lower_bound(offset);
   if (after != runs_.end() && after->first == offset) return after;
@@ -79,7 +79,7 @@ SharePartition::Runs::iterator SharePartition::split(int64_t offset) {
   return runs_.emplace_hint(after, offset, std::move(rest));
 }
 
-// Splits off and returns a run that contains only `offset`.
+// Splits off and returns a run that contains only the record at `offset`.
 SharePartition::Runs::iterator SharePartition::isolate(int64_t offset) {
   const auto run = split(offset);
   if (run->second.last > offset) (void)split(offset + 1);
@@ -91,7 +91,7 @@ SharePartition::Runs::const_iterator SharePartition::run_of(int64_t offset) cons
   return after == runs_.begin() ? after : std::prev(after);
 }
 
-// Advances the start offset past complete records and merges equivalent adjacent runs.
+// Advances the start offset past complete records, and merges adjacent runs of records in equivalent states.
 void SharePartition::compact_runs() {
   for (auto run = runs_.begin(); run != runs_.end() && run->second.write == 0 && is_final(run->second.state);
        run = runs_.erase(run)) {
@@ -169,7 +169,8 @@ std::vector<AcquiredRange> SharePartition::acquire(const HolderPtr& holder, std:
   const int64_t last = batches.back().last_offset;
   int64_t remaining = options.max_records;
 
-  // First, available records within the in-flight range: redeliveries, and gaps between other runs.
+  // First, acquire available records within the in-flight range: released records, and records that were never
+  // delivered.
   for (auto run = split(std::max(start_, batches.front().first_offset));
        run != runs_.end() && run->first <= last && remaining > 0; ++run) {
     if (!is_ready(*run)) continue;
@@ -187,7 +188,7 @@ std::vector<AcquiredRange> SharePartition::acquire(const HolderPtr& holder, std:
     if (must_isolate) return acquired;
   }
 
-  // Then new records. Except in strict mode, a record batch is not split, because it is sent whole anyway.
+  // Then acquire new records. Except in strict mode, a record batch is not split, because it is sent whole anyway.
   const int64_t max_new_records = std::min(remaining, remaining_capacity(limits));
   if (max_new_records <= 0 || last < end_) return acquired;
   const int64_t first = end_;
@@ -243,7 +244,7 @@ void SharePartition::transition(Runs::iterator run, RecordState next) {
   has_changed_ = true;
 }
 
-// Completes the run's delivery with the final state `next`.
+// Completes the delivery of the records in `run`, with the final state `next`.
 void SharePartition::finish(Runs::iterator run, RecordState next) {
   const bool is_known =
       run->first < scanned_end_ && (run->second.key == 0 || keys_.is_first(run->second.key, run->first));
@@ -387,8 +388,8 @@ void SharePartition::restore_backoffs(const Limits& limits, int64_t now_ms, cons
 bool SharePartition::advance_log_start(int64_t log_start_offset) {
   if (log_start_offset <= start_) return false;
   if (key_recovery_end() > 0) skip_undeliverable(std::max(scanned_end_, start_), log_start_offset - 1);
-  // The write that advances the start offset must include the records that the deleted records were blocking, or they
-  // would be considered complete.
+  // Wait until the record keys have been recovered. The state write that advances the start offset must also unblock
+  // the successors of the deleted records; otherwise the next leader would consider those successors complete.
   if (key_recovery_end() > 0 && !MOLDAU_MUTANT("share-start-moves-before-keys-are-learned")) return false;
   const auto first_retained = split(log_start_offset);
   std::set<uint64_t> keys;
@@ -418,7 +419,7 @@ bool SharePartition::may_be_complete(const Run& run) {
 
 std::optional<SharePartition::Write> SharePartition::take_write() {
   if (in_flight_write_ != 0 || !has_changed_) return std::nullopt;
-  std::vector<uint64_t> advancing;  // keys
+  std::vector<uint64_t> advancing;  // keys whose first record this write may complete
   for (const auto& [first, run] : runs_)
     if (run.key != 0 && may_be_complete(run)) advancing.push_back(run.key);
   for (const uint64_t key : advancing) promote_next(key);
@@ -446,7 +447,7 @@ std::optional<SharePartition::Write> SharePartition::take_write() {
     // Acknowledged and archived records are persisted alike so that their ranges merge. The state then stays small
     // however many records follow an incomplete record.
     StateBatch changed{first, run.last, state, run.deliveries, key};
-    if (state == RecordState::acquired)  // a delivery is counted only when it ends
+    if (state == RecordState::acquired)  // the persisted delivery count excludes a delivery in progress
       changed = {first, run.last, RecordState::available, static_cast<int16_t>(run.deliveries - 1), key};
     else if (state == RecordState::by_key)
       changed = {first, run.last, RecordState::available, known_by_key};
@@ -461,7 +462,7 @@ std::optional<SharePartition::Write> SharePartition::take_write() {
 
 void SharePartition::complete_write(bool is_persisted, int64_t now_ms) {
   MOLDAU_ASSERT(in_flight_write_ != 0);
-  std::vector<std::pair<uint64_t, int64_t>> done;  // keys and offsets
+  std::vector<std::pair<uint64_t, int64_t>> done;  // key hash and offset of each completed record
   for (auto& entry : runs_) {
     Run& run = entry.second;
     if (run.write != in_flight_write_) continue;

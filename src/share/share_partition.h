@@ -3,20 +3,22 @@
 //
 // A state machine without I/O or a clock, on the partition leader. The caller reads the log, passes in the current
 // time, and persists the result of take_write() in __share_group_state. A change takes effect only once persisted;
-// until then, an acknowledged record stays locked. One write is in flight at a time, and concurrent changes are batched
-// into the next.
+// until then, an acknowledged record stays locked. One state write is in flight at a time, and concurrent changes are
+// batched into the next write.
 //
-// The offsets from start_offset() to end_offset() are divided into runs of records in the same state. A lock belongs to
-// both a member and the connection that acquired it, because a disconnect releases the member's locks.
+// The offsets from start_offset() to end_offset() are divided into runs: ranges of consecutive records in the same
+// state. An acquisition lock belongs to both a member and the connection over which it was acquired, because a
+// disconnect releases the member's locks.
 //
 // With key-ordered delivery, a record is delivered only after all earlier records with its key are complete. Tracking
-// blocked records individually would fragment the runs, so complete and blocked records share the state `by_key`: such
-// a record is blocked if an earlier record with its key is available or acquired, and complete otherwise. A key's first
-// incomplete record is never `by_key`. So there are at most three runs, in memory or persisted, per acquired or
-// available record, however many records are blocked.
+// blocked records individually would fragment the runs, so complete and blocked records share the state
+// `complete_or_blocked`: such a record is blocked if an earlier record with its key is available or acquired, and
+// complete otherwise. A key's first incomplete record is never in that state. So there are at most three runs, in
+// memory or persisted, per acquired or available record, however many records are blocked.
 //
-// After loading, nothing is delivered until the keys of the `by_key` runs have been recovered from the log. Available
-// and acquired records are persisted with their keys, because they may have been deleted from the log by then.
+// After loading, nothing is delivered until the keys of the `complete_or_blocked` records have been recovered from the
+// log. Available and acquired records are persisted with their key hashes, because those records may have been deleted
+// from the log by the time the state is loaded.
 #pragma once
 
 #include <algorithm>
@@ -51,7 +53,7 @@ struct Limits {
   int64_t retry_backoff_ms = 0;       // moldau.share.retry.backoff.ms
   int64_t retry_backoff_max_ms = 0;   // moldau.share.retry.backoff.max.ms
 
-  // The redelivery backoff after `deliveries` failed deliveries.
+  // The redelivery backoff after `delivery_count` failed deliveries.
   [[nodiscard]] int64_t backoff_ms(int16_t deliveries) const {
     const int doublings = std::clamp(deliveries - 1, 0, 30);
     return retry_backoff_ms > retry_backoff_max_ms >> doublings ? retry_backoff_max_ms : retry_backoff_ms << doublings;
@@ -60,14 +62,14 @@ struct Limits {
 
 struct ReadRecord {
   int64_t offset = 0;
-  uint64_t key = 0;  // key hash, or 0 for no key; must be stable, because persisted runs depend on it
+  uint64_t key = 0;  // key hash, or 0 for no key; must be stable, because the persisted state depends on it
 };
 
 // A record batch read from the log, or a part of a batch.
 struct ReadBatch {
   int64_t first_offset = 0;
   int64_t last_offset = 0;
-  bool is_unreadable = false;  // its records must not be delivered
+  bool is_unreadable = false;  // the records are aborted or expired, and must not be delivered
   uint64_t position = 0;       // file position
   uint64_t end_position = 0;
   std::vector<ReadRecord> records;  // the deliverable records; set only if the partition needs keys
@@ -119,8 +121,9 @@ class SharePartition {
   [[nodiscard]] bool acquire_in_order(const HolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
                                       const AcquireOptions& options, const Limits& limits, int64_t now_ms,
                                       std::vector<AcquiredRange>& acquired);
-  // Applies all acknowledgements or none. Returns the write that must succeed for them to take effect, or 0 if no write
-  // is needed.
+  // Applies all acknowledgements or none. Returns the id of the state write that must succeed for them to take effect,
+  // or 0 if no write is needed. Fails with INVALID_REQUEST for malformed batches or undelivered offsets, and with
+  // INVALID_RECORD_STATE if the member does not hold the acquisition lock or may not renew it.
   [[nodiscard]] result<WriteId, ShareError> acknowledge(std::string_view member,
                                                         std::span<const Acknowledgement> batches, const Limits& limits,
                                                         int64_t now_ms);
@@ -145,8 +148,8 @@ class SharePartition {
   [[nodiscard]] std::vector<StateBatch> dead_letters() const;
   void mark_dead_lettered(int64_t first_offset, int64_t last_offset);
 
-  // Drops the records below a new log start offset. Returns whether start_offset() advanced, which it does not until
-  // all keys are recovered.
+  // Drops the records below a new log start offset. Returns whether start_offset() advanced. With key-ordered delivery,
+  // the start offset does not advance until all record keys have been recovered from the log.
   bool advance_log_start(int64_t log_start_offset);
 
   // When to call tick() next; null if no lock, backoff or write retry is pending.
@@ -159,15 +162,15 @@ class SharePartition {
 
   [[nodiscard]] int64_t start_offset() const { return start_; }
   [[nodiscard]] int64_t end_offset() const { return end_; }
-  // Records that are acquired, awaiting redelivery, blocked by their key, or pending a dead-letter write.
+  // The number of records that are acquired, awaiting redelivery, blocked by their key, or pending a dead-letter write.
   [[nodiscard]] int64_t in_flight() const { return incomplete_count() + keys_.blocked_count(); }
-  // The in-flight records that are blocked by earlier records with the same key.
+  // The number of in-flight records that are blocked by earlier records with the same key.
   [[nodiscard]] int64_t waiting_for_key() const { return keys_.blocked_count(); }
-  // The other in-flight records, as up to `max_ranges` ascending ranges.
+  // The in-flight records that are not blocked by their key, as up to `max_ranges` ascending ranges.
   [[nodiscard]] std::vector<InFlightRange> in_flight_ranges(size_t max_ranges) const;
   // Whether all changes are persisted and no record is acquired, so that the state can safely be reloaded.
   [[nodiscard]] bool is_quiescent() const;
-  // The state of each run, for tests and tools.
+  // The offset range and state of each run of records, for tests and tools.
   [[nodiscard]] std::vector<StateBatch> runs() const;
 
  private:
@@ -175,17 +178,17 @@ class SharePartition {
     int64_t last = 0;
     RecordState state = RecordState::available;
     int16_t deliveries = 0;
-    int64_t first_length = 0;     // size of the range of the first delivery; 0 if unknown
-    HolderPtr holder;             // while acquired
+    int64_t first_length = 0;     // number of records acquired together on the first delivery; 0 if unknown
+    HolderPtr holder;             // set while the records are acquired
     int64_t locked_until_ms = 0;  // lock expiry if acquired; backoff expiry, or 0, if available
-    int64_t backoff_ms = 0;       // starts when `write` completes
-    WriteId write = 0;            // the write that makes `next` the state; 0 if none is pending
+    int64_t backoff_ms = 0;       // retry backoff, which starts when the pending write completes
+    WriteId write = 0;            // the state write that applies `next_state`; 0 if none is pending
     RecordState next = RecordState::available;
-    uint64_t key = 0;                   // set for a single-record run that is in `keys_`
-    uint64_t stored_key = unknown_key;  // as loaded or last written
+    uint64_t key = 0;                   // key hash; set only for a single record that is queued in `keys_`
+    uint64_t stored_key = unknown_key;  // the key hash as loaded or last written
     bool is_in_doubt = false;           // a failed write may have persisted the record as complete
   };
-  using Runs = std::map<int64_t, Run>;  // by first offset; without gaps
+  using Runs = std::map<int64_t, Run>;  // keyed by first offset; contiguous
 
   [[nodiscard]] Runs::iterator split(int64_t offset);
   [[nodiscard]] Runs::iterator isolate(int64_t offset);
@@ -221,16 +224,18 @@ class SharePartition {
   Runs runs_;
   int64_t in_backoff_ = 0;  // records in retry backoff
   KeyOrder keys_;
-  int64_t scanned_end_;  // all keys below this offset are known
+  int64_t scanned_end_;  // the keys of all records below this offset are known
   WriteId next_write_ = 1;
   WriteId in_flight_write_ = 0;
   bool has_changed_ = false;
   bool must_retry_ = false;  // a write has failed
-  // After abort_key_recovery(), advancing the persisted start offset invalidates the persisted runs, so the same write
-  // must include all runs.
+  // Whether the next state write must include every run of records, not only changed runs. Set by abort_key_recovery(),
+  // because advancing the persisted start offset alone would make blocked records look complete.
   bool must_store_all_ = false;
-  bool must_repeat_write_ = false;  // the in-flight write has more than a rollback undoes, so repeat it on failure
-  std::optional<int64_t> next_deadline_ms_;  // a lower bound
+  // Set if the in-flight write has changes that a rollback does not undo, such as new key hashes. If that write fails,
+  // the next write must include the full state.
+  bool must_repeat_write_ = false;
+  std::optional<int64_t> next_deadline_ms_;  // a lower bound on the next lock expiry, backoff expiry or write retry
 };
 
 }  // namespace moldau::share

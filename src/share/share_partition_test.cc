@@ -292,7 +292,7 @@ TEST(SharePartition, backoff_grows_with_each_delivery) {
   EXPECT_EQ(world.fetch(member("a"), 1, 1).size(), 1u);
 }
 
-TEST(SharePartition, backoff_restarts_after_a_restart) {
+TEST(SharePartition, retry_backoff_starts_over_after_a_broker_restart) {
   World world({.start_offset = 0, .batches = {{0, 9, available, 2}}});
   world.limits.retry_backoff_ms = 1'000;
   world.limits.retry_backoff_max_ms = 60'000;
@@ -334,7 +334,7 @@ TEST(SharePartition, delivers_every_record_under_random_faults) {
     std::map<int64_t, std::string> holders;
     std::map<int64_t, int> accepted;
     StoredState stored{.start_offset = 0};
-    std::map<int64_t, StateBatch> saved;  // by offset, as a coordinator would keep them
+    std::map<int64_t, StateBatch> saved;  // persisted state by offset, as on a share coordinator
     std::vector<std::pair<int64_t, int64_t>> unconfirmed;
     for (int step = 0; step < 20'000 && world.partition.start_offset() < records; ++step) {
       const std::string id(1, static_cast<char>('a' + pick(3)));

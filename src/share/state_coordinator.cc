@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t max_snapshots_per_batch = 500;
 constexpr size_t batch_bytes = 256 << 10;
-// The log is rewritten once it has at least this many records, and at least four per state.
+// The log is rewritten once it has at least this many records, and at least four records per share-partition.
 constexpr size_t min_records_to_rewrite = 10'000;
 
 ErrorCode map_append_error(ErrorCode error) {
@@ -22,7 +22,7 @@ ErrorCode map_append_error(ErrorCode error) {
              : ErrorCode::coordinator_not_available;
 }
 
-constexpr int64_t dead_letter_check_delay_ms = 1'000;  // after loading
+constexpr int64_t dead_letter_check_delay_ms = 1'000;  // delay of the first check after loading
 constexpr int64_t dead_letter_check_interval_ms = 30'000;
 
 bool has_archiving_batch(const std::vector<StateBatch>& batches) {
@@ -131,8 +131,9 @@ StateCoordinator::Output StateCoordinator::step(const Call& call, const StateReq
 void StateCoordinator::handle(StepContext& context, const InitializeState& request) {
   const auto previous = find(request.key);
   if (previous == nullptr && context.memory_alarm >= AlarmLevel::no_new_members)
-    return context.respond(
-        {.error = ErrorCode::policy_violation, .message = "The share coordinator has a memory alarm.", .state = {}});
+    return context.respond({.error = ErrorCode::policy_violation,
+                            .message = "The share coordinator rejects new share-partitions during a memory alarm.",
+                            .state = {}});
   if (previous != nullptr && previous->state_epoch > request.state_epoch)
     return context.respond({.error = ErrorCode::fenced_state_epoch, .message = {}, .state = {}});
   if (previous != nullptr && is_retry(request, *previous)) return respond_when_committed(context, {});
@@ -234,14 +235,15 @@ void StateCoordinator::update(StepContext& context, const StateKey& key, const G
   pending.replies.push_back({context.token, std::move(response)});
 }
 
-// The result may reflect in-flight appends, so it must not be exposed until they are committed.
+// The response may reflect in-flight appends, so it must not be sent until those appends are committed.
 void StateCoordinator::respond_when_committed(StepContext& context, StateResult response) {
   if (in_flight_.empty()) return context.respond(std::move(response));
   if (in_flight_.back().has_timed_out) return context.respond({.error = ErrorCode::coordinator_not_available});
   in_flight_.back().replies.push_back({context.token, std::move(response)});
 }
 
-// The current log becomes redundant once every state has a newer snapshot.
+// Starts snapshotting every share-partition if most of the log is redundant. Once all the snapshots are committed, the
+// older records can be pruned.
 void StateCoordinator::rewrite_if_due(StepContext& context) {
   if (rewrite_ || status_ != Status::running || !deletion_.topics.empty() || states_.empty()) return;
   if (records_ < std::max(min_records_to_rewrite, 4 * states_.size())) return;
@@ -263,8 +265,8 @@ void StateCoordinator::continue_rewrite(StepContext& context) {
     if (!records.empty() && bytes > batch_bytes) break;
     records.push_back(std::move(snapshot));
   }
-  // The remaining states were deleted concurrently, but their tombstones may still fail. Leave pruning to the next
-  // rewrite.
+  // The remaining share-partitions were deleted concurrently, but appending their tombstones may still fail. Leave
+  // pruning to the next rewrite.
   if (records.empty()) return rewrite_.reset();
   rewrite_->next = next == states_.end() ? std::nullopt : std::optional(next->first);
   rewrite_->in_flight = append(context, std::move(records)).id;
@@ -296,7 +298,8 @@ StateCoordinator::Output StateCoordinator::on_append_failed(AppendId first, Erro
   return output;
 }
 
-// The record is in the log and may still be committed.
+// Fails the waiting requests but does not roll back the state, because the record is in the log and may still be
+// committed.
 StateCoordinator::Output StateCoordinator::on_commit_timed_out(AppendId id, int64_t) {
   Output output;
   const auto at = std::ranges::find(in_flight_, id, &PendingAppend::id);

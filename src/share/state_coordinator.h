@@ -2,7 +2,7 @@
 //
 // A state machine without I/O, driven by coordinators::CoordinatorHost; groups/coordinator_shard.h documents the
 // interface. The topic is not compacted. Instead, when most of the log is redundant, the coordinator snapshots every
-// state and then reports the offset below which the log can be pruned (Output::delete_before).
+// share-partition and then reports the offset below which the log can be pruned (Output::delete_before).
 #pragma once
 
 #include <deque>
@@ -77,8 +77,9 @@ class StateCoordinator {
   struct Output {
     std::vector<Append> appends;
     std::vector<Reply> replies;
-    std::optional<int64_t> delete_before;     // the log below this offset is redundant
-    std::vector<StateKey> with_dead_letters;  // their leaders may be unaware of the pending dead letters
+    std::optional<int64_t> delete_before;  // the log below this offset is redundant
+    // Share-partitions with pending dead letters, whose leaders may not have loaded the state yet.
+    std::vector<StateKey> with_dead_letters;
   };
 
   // `updates_per_snapshot`: share.coordinator.snapshot.update.records.per.snapshot. `log_end` returns the end offset of
@@ -86,7 +87,7 @@ class StateCoordinator {
   StateCoordinator(int32_t updates_per_snapshot, std::function<int64_t()> log_end);
 
   bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
-  void replay_transaction_marker(int64_t, bool) {}  // there are none in this topic
+  void replay_transaction_marker(int64_t, bool) {}  // this topic has no transaction markers
   AppendId begin_uncommitted();
   Output finish_loading(int64_t now_ms);
   Output unload();
@@ -103,7 +104,7 @@ class StateCoordinator {
   // Checks for pending dead letters.
   [[nodiscard]] Output tick(int64_t now_ms);
 
-  // Null if there is none.
+  // Returns the share-partition's state, or null if it is uninitialized.
   [[nodiscard]] std::shared_ptr<const GroupState> find(const StateKey& key) const;
   [[nodiscard]] size_t size() const { return states_.size(); }
 
@@ -114,7 +115,7 @@ class StateCoordinator {
     AppendId id = 0;
     States previous;
     std::vector<Reply> replies;
-    bool has_timed_out = false;  // its commit has timed out
+    bool has_timed_out = false;  // the append was not committed within the timeout
   };
   struct StepContext;
 
@@ -142,11 +143,12 @@ class StateCoordinator {
   size_t records_ = 0;  // records in the log since the last rewrite
   struct Rewrite {
     int64_t from_offset = 0;
-    std::optional<StateKey> next;  // null once the last snapshots are in flight
+    std::optional<StateKey> next;  // the next share-partition to snapshot; null once all snapshots have been appended
     AppendId in_flight = 0;
   };
   std::optional<Rewrite> rewrite_;
-  // States of deleted topics are removed one batch at a time, because a tombstone uses more memory than the state.
+  // The share-partitions of deleted topics are removed one batch at a time, because a tombstone uses more memory than
+  // the state that it deletes.
   struct Deletion {
     std::set<Uuid> topics;
     std::optional<StateKey> from;

@@ -152,7 +152,7 @@ TEST(StateCoordinator, rewrites_its_log_one_batch_at_a_time) {
     while (world.log.size() < 9'999) (void)world.write(6, {});
     world.is_holding = true;
     (void)world.write(7, {});
-    ASSERT_EQ(world.held.size(), 2U) << "the write, and the first snapshots";
+    ASSERT_EQ(world.held.size(), 2U) << "expected the state write and the first batch of snapshots";
     (void)world.submit(WriteState{last, 0, {.leader_epoch = 0, .start_offset = 8, .batches = {}}});
     for (size_t i = 0; i < world.held.size(); ++i) {
       EXPECT_EQ(world.deleted, 0U);
