@@ -16,8 +16,8 @@ using protocol::RecordBatchHeader;
 
 namespace {
 constexpr int32_t min_legacy_length = 14;
-constexpr size_t crc_range_start = 21;         // attributes
-constexpr size_t legacy_crc_range_start = 16;  // magic
+constexpr size_t crc_range_start = 21;         // position of the attributes field
+constexpr size_t legacy_crc_range_start = 16;  // position of the magic byte
 constexpr size_t legacy_crc_position = 12;
 }  // namespace
 

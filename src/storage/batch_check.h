@@ -1,5 +1,5 @@
-// BatchCheck: validates the batches of a log file, fed to it in blocks of any size: framing, magic, checksum, and
-// increasing offsets. It buffers only one header, so memory use does not depend on the batch size.
+// BatchVerifier: validates the framing, magic, checksum and offset order of the batches in a log file. It accepts the
+// file in blocks of any size and buffers only one batch header, so memory use does not depend on the batch size.
 //
 // Does no I/O and may be used on any thread; the caller reads the file and passes the bytes in order. Stops at the
 // first corruption.
@@ -18,15 +18,16 @@ class BatchCheck {
  public:
   struct Bounds {
     uint64_t begin = 0;  // file position of the first batch
-    uint64_t stop = 0;   // checking ends with the header of the first batch at or past this position
+    uint64_t stop = 0;   // verification stops after the first batch header at or past this position
     uint64_t size = 0;   // file size; a batch that extends past it is incomplete
     Offset min_offset;   // lower bound of the offsets, inclusive
-    Offset limit;        // upper bound, exclusive
+    Offset limit;        // upper bound of the offsets, exclusive
     // Whether `min_offset` is exactly the expected first offset. If not, an offset gap after the first batch counts as
     // corruption, because that batch's base offset may be wrong.
     bool is_min_offset_exact = true;
-    // Set for a dense segment (SegmentLayout): any offset gap is corruption, and so is a leader epoch that differs from
-    // this history. Must outlive the check.
+    // The leader epoch history. Set only for a dense segment, i.e. a segment with consecutive offsets (SegmentLayout).
+    // If set, any offset gap is corruption, and so is a batch whose leader epoch contradicts the history. Must outlive
+    // the verifier.
     const LeaderEpochs* epochs = nullptr;
     Offset end = no_offset;  // offset after the file's last batch, if known
   };
@@ -37,7 +38,7 @@ class BatchCheck {
 
   // Consumes the next bytes of the file. Returns false if no more input is needed; see is_corrupt().
   bool consume(ByteView bytes);
-  // The file position up to which bytes have been consumed. Starts at bounds.begin.
+  // The file position up to which bytes have been consumed. Starts at Bounds::start_position.
   [[nodiscard]] uint64_t consumed_end() const { return consumed_end_; }
   // The end position of the current batch, or its start position if its header has not been read yet.
   [[nodiscard]] uint64_t batch_end() const {
@@ -45,7 +46,7 @@ class BatchCheck {
   }
   // Signals end of file. An incomplete batch counts as corruption.
   void finish();
-  // Reports that the next bytes cannot be read.
+  // Reports that the next bytes of the file cannot be read, which counts as corruption.
   void fail(std::string reason) { (void)mark_corrupt(std::move(reason)); }
 
   [[nodiscard]] bool is_corrupt() const { return !corruption_.empty(); }
@@ -73,9 +74,9 @@ class BatchCheck {
   size_t needed_bytes_ = 0;
   bool has_header_ = false;
   protocol::RecordBatchHeader header_;
-  uint64_t remaining_bytes_ = 0;  // of the current batch
+  uint64_t remaining_bytes_ = 0;  // unconsumed bytes of the current batch
   uint32_t crc_ = 0;
-  // The previous batch, kept in case the next batch reveals that its base offset was wrong.
+  // The previous batch's header, kept in case the current batch reveals that the previous base offset was wrong.
   std::optional<protocol::RecordBatchHeader> previous_;
   uint64_t previous_position_ = 0;
   Offset previous_min_offset_;

@@ -31,7 +31,7 @@ BatchCheck run_batch_check(ByteView bytes, size_t block, BatchCheck::Bounds boun
   return check;
 }
 
-TEST(BatchCheck, result_is_independent_of_block_size) {
+TEST(BatchVerifier, result_is_independent_of_block_size) {
   const Bytes intact = batches_from(10, 5);
   Bytes corrupted = intact;
   corrupted[3 * intact.size() / 5 + 70] ^= std::byte{1};
@@ -50,18 +50,18 @@ TEST(BatchCheck, result_is_independent_of_block_size) {
   }
 }
 
-TEST(BatchCheck, blames_the_batch_with_the_wrong_offset) {
+TEST(BatchVerifier, blames_the_batch_with_the_wrong_offset) {
   Bytes bytes = batches_from(0, 5);
   const size_t batch = bytes.size() / 5;
   Bytes too_high = bytes;
-  too_high[batch + 7] ^= std::byte{0x40};  // 2 becomes 66
+  too_high[batch + 7] ^= std::byte{0x40};  // base offset 2 becomes 66
   EXPECT_EQ(run_batch_check(too_high, 100, {.min_offset = Offset(0), .limit = Offset(1000)}).valid_end(), batch);
   Bytes too_low = bytes;
-  too_low[3 * batch + 7] ^= std::byte{4};  // 6 becomes 2
+  too_low[3 * batch + 7] ^= std::byte{4};  // base offset 6 becomes 2
   EXPECT_EQ(run_batch_check(too_low, 100, {.min_offset = Offset(0), .limit = Offset(1000)}).valid_end(), 3 * batch);
 }
 
-TEST(BatchCheck, offset_gap_is_corruption_only_after_an_unverified_first_batch) {
+TEST(BatchVerifier, offset_gap_is_corruption_only_after_an_unverified_first_batch) {
   Bytes bytes = batches_from(0, 2);
   add(bytes, batches_from(50, 2));
   EXPECT_FALSE(run_batch_check(bytes, 64, {.min_offset = Offset(0), .limit = Offset(100)}).is_corrupt());
@@ -72,18 +72,18 @@ TEST(BatchCheck, offset_gap_is_corruption_only_after_an_unverified_first_batch) 
                   .is_corrupt());
 }
 
-TEST(BatchCheck, stops_after_the_next_batch_header) {
+TEST(BatchVerifier, stops_after_the_next_batch_header) {
   Bytes bytes = batches_from(0, 3);
   const size_t batch = bytes.size() / 3;
   bytes[batch + 70] ^= std::byte{1};  // payload of the second batch
   const BatchCheck first = run_batch_check(bytes, 32, {.stop = 1, .min_offset = Offset(0), .limit = Offset(100)});
   EXPECT_FALSE(first.is_corrupt());
   EXPECT_EQ(first.valid_end(), batch);
-  bytes[batch + 16] = std::byte{9};  // its magic
+  bytes[batch + 16] = std::byte{9};  // magic byte of the second batch
   EXPECT_TRUE(run_batch_check(bytes, 32, {.stop = 1, .min_offset = Offset(0), .limit = Offset(100)}).is_corrupt());
 }
 
-TEST(BatchCheck, detects_a_truncated_batch) {
+TEST(BatchVerifier, detects_a_truncated_batch) {
   const Bytes bytes = batches_from(0, 2);
   for (size_t length = bytes.size() / 2 + 1; length < bytes.size(); ++length) {
     const BatchCheck check =

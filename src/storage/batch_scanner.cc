@@ -10,7 +10,7 @@ namespace moldau::storage {
 namespace {
 constexpr uint64_t header_read_ahead_bytes = 4096;  // the default index.interval.bytes
 constexpr uint64_t batch_read_ahead_bytes = 256 * 1024;
-constexpr int32_t min_batch_length = 14;  // across all Kafka message formats
+constexpr int32_t min_batch_length = 14;  // the minimum across all Kafka message formats
 }  // namespace
 
 BatchScanner::BatchScanner(runtime::FilePtr file, uint64_t position, uint64_t end, ScanDepth depth)

@@ -42,8 +42,8 @@ class BatchScanner {
   [[nodiscard]] uint64_t next_position() const { return position_; }
   // Describes the corruption after ScanStep::corrupt.
   [[nodiscard]] const std::string& corruption() const { return corruption_; }
-  // After ScanStep::corrupt: the batch, if it is well framed, has a newer magic, and its offset is at least
-  // `min_offset`. Otherwise null.
+  // After ScanStep::corrupt, returns the offending batch if it appears to be in a newer format: it is correctly framed,
+  // has a newer magic, and its offset is at least `min_offset`. Otherwise returns null.
   [[nodiscard]] const NewerBatch* newer_batch(Offset min_offset) const {
     return newer_ && newer_->offset >= min_offset ? &*newer_ : nullptr;
   }

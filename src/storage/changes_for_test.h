@@ -5,8 +5,9 @@
 
 namespace moldau::storage::test {
 
-// Runs the world until the partition directory has been mutated `changes` times. Each operation gets its own turn, so
-// that the caller can crash right after it. Returns false if the scenario finished first.
+// Runs the simulation until the partition directory has been mutated `changes` times. Each disk operation runs in its
+// own event loop iteration, so that the caller can crash the node right after any operation. Returns false if the
+// scenario finished first.
 inline bool run_until_changed(runtime::simulated::World& world, runtime::simulated::Node& node, int changes,
                               const bool& is_done) {
   node.disk_faults.deferred = 1;

@@ -17,7 +17,7 @@ std::optional<Integer> parse_number(std::string_view text) {
   return value;
 }
 
-// Removes and returns the first line of `rest`; null at the end.
+// Removes and returns the first line of `rest`. Returns null if `rest` is empty.
 std::optional<std::string_view> next_line(std::string_view& rest) {
   if (rest.empty()) return std::nullopt;
   const size_t end = rest.find('\n');

@@ -36,7 +36,7 @@ using CheckpointError = std::string;
 [[nodiscard]] result<std::vector<PartitionOffset>, CheckpointError> decode_partition_offsets(ByteView text);
 
 [[nodiscard]] Bytes encode_leader_epochs(const LeaderEpochs& epochs);
-// An empty file is an empty history.
+// An empty file decodes to an empty leader epoch history.
 [[nodiscard]] result<LeaderEpochs, CheckpointError> decode_leader_epochs(ByteView text);
 
 [[nodiscard]] Bytes encode_partition_metadata(Uuid topic_id);

@@ -26,15 +26,17 @@ class DirectoryHealth {
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] bool is_offline() const { return offline_.load(std::memory_order_acquire); }
-  // For a log that is being deleted: files that vanish while a task still uses the log do not indicate a disk failure.
+  // Creates a separate instance for a log that is being deleted. Files may vanish while a task still uses that log, and
+  // the resulting errors must not take the real log directory offline.
   [[nodiscard]] static std::shared_ptr<DirectoryHealth> for_deleted_log(const std::string& path) {
     auto health = std::make_shared<DirectoryHealth>(path);
     health->is_silent_ = true;
-    health->has_failed_flush_ = true;  // do not record a failure for the next startup either
+    health->has_failed_flush_ = true;  // keeps errors out of the run file (run_file.h)
     return health;
   }
 
-  // The first call also records the failure for the next startup, which then rewrites unflushed data (run_file.h).
+  // Takes the directory offline. The first call also records the failure in the run file (run_file.h), so that the next
+  // startup rewrites unflushed data.
   void set_offline(const std::string& reason);
   // The callback runs once, on any shard, when the directory fails. Set it before sharing this object.
   void on_offline(std::function<void()> callback) { on_offline_ = std::move(callback); }
@@ -56,8 +58,8 @@ class DirectoryHealth {
                  "log directory " + path_ + " is full: the remaining disk space is reserved for internal use");
   }
 
-  // Charges the budget for reverifying trusted bytes: 4 MB per second, with a burst of up to four seconds. Returns
-  // false if the budget is exhausted. `now_ms` is wall-clock time.
+  // Charges `bytes` to the rate limit for reverifying the checksums of previously verified data: 4 MB per second, with
+  // a burst of up to four seconds' worth. Returns false if the budget is exhausted. `now_ms` is wall-clock time.
   [[nodiscard]] bool try_spend_verification_budget(uint32_t bytes, int64_t now_ms);
 
   // Sets the file that records a failure for the next startup (run_file.h). Call before sharing this object with other
@@ -67,10 +69,11 @@ class DirectoryHealth {
   [[nodiscard]] runtime::FilePtr failure_record_file() const {
     return is_failure_recorded_.load(std::memory_order_acquire) ? run_file_ : nullptr;
   }
-  // Returns true for the first failed flush only. That caller must record the failure.
+  // Returns true only for the first failed flush. The caller that gets true must record the failure in the run file.
   [[nodiscard]] bool claim_failed_flush() { return !has_failed_flush_.exchange(true); }
 
-  // Forces recovery at the next startup, because state that a clean shutdown guarantees could not be written.
+  // Forces log recovery at the next startup. Used when a file that a clean shutdown must leave on disk could not be
+  // written.
   void require_recovery() { needs_recovery_.store(true, std::memory_order_relaxed); }
   [[nodiscard]] bool needs_recovery() const { return needs_recovery_.load(std::memory_order_relaxed); }
 

@@ -18,7 +18,8 @@ void Durability::on_commit(Offset end) { durable_end_ = std::max(durable_end_, e
 void Durability::on_flush(Offset end, int64_t now_ms) {
   MOLDAU_ASSERT_MSG(end >= recovery_point_, "a flush must not move the recovery point backward");
   durable_end_ = std::max(durable_end_, end);
-  // Startup derives the log end offset from the last record, so the recovery point must not fall in the gap.
+  // Startup derives the log end offset from the last record. A recovery point in the offset gap left by a mid-batch
+  // truncation would then exceed the log end offset and be mistaken for data loss.
   recovery_point_ = end == gap_.to ? gap_.from : end;
   last_flush_ms_ = now_ms;
 }

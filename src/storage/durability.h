@@ -18,21 +18,21 @@ class Durability {
 
   // Sets the initial state when the log is opened.
   void open_at(Offset recovery_point, Offset durable_end, int64_t now_ms);
-  // The records below `end` were flushed.
+  // Call after the records below `end` were synced to disk. Advances only the durable end offset.
   void on_commit(Offset end);
-  // Everything below `end` was flushed: records, indexes, snapshots and directory entries.
+  // Call after everything below `end` was flushed: records, indexes, snapshots and directory entries.
   void on_flush(Offset end, int64_t now_ms);
   // Whether flush.ms has passed since the last flush.
   [[nodiscard]] bool is_flush_due(int64_t now_ms, int64_t flush_ms) const {
     return now_ms - last_flush_ms_ >= flush_ms;
   }
 
-  // The log was truncated to `end`. Its records end at `records_end`, which is below `end` if `end` fell inside a
-  // batch, because the whole batch is removed.
+  // Call after the log was truncated to `end`. `records_end` is the offset after the last remaining record; it is below
+  // `end` if `end` fell inside a batch, because the whole batch is removed.
   void on_truncation(Offset end, Offset records_end);
 
-  // Segments below `offset` were removed. Until the directory is synced, a power loss may resurrect them, as empty
-  // files if they were never flushed.
+  // Call after the segments below `offset` were removed. Until the directory is synced, a power loss may bring those
+  // segments back (as empty files, if they were never flushed).
   void on_removal(Offset offset);
   // Whether a flush starting at `from` must sync the directory to make segment removals durable.
   [[nodiscard]] bool has_removals_after(Offset from) const { return removed_below_ > from; }

@@ -45,7 +45,7 @@ TEST(Durability, recovery_point_does_not_pass_the_last_record) {
   durability.on_flush(Offset(6), 2000);
   EXPECT_EQ(durability.recovery_point(), Offset(4));
   EXPECT_EQ(durability.durable_end(), Offset(6));
-  durability.on_flush(Offset(7), 2000);  // now a record follows the gap
+  durability.on_flush(Offset(7), 2000);  // a record now follows the offset gap
   EXPECT_EQ(durability.recovery_point(), Offset(7));
 }
 

@@ -23,12 +23,12 @@ struct SegmentFileName {
   friend bool operator==(const SegmentFileName&, const SegmentFileName&) = default;
 };
 
-// ".log", ".index", ".timeindex", ".txnindex", ".snapshot".
+// Returns ".log", ".index", ".timeindex", ".txnindex" or ".snapshot".
 [[nodiscard]] std::string_view extension(FileKind kind);
-// "", ".deleted", ".cleaned", ".swap".
+// Returns "", ".deleted", ".cleaned" or ".swap".
 [[nodiscard]] std::string_view suffix(FileStage stage);
 
-// "00000000000000000042.log"
+// Returns a name such as "00000000000000000042.log".
 [[nodiscard]] std::string file_name(Offset base_offset, FileKind kind, FileStage stage = FileStage::live);
 [[nodiscard]] std::string file_path(std::string_view directory, Offset base_offset, FileKind kind,
                                     FileStage stage = FileStage::live);

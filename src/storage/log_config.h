@@ -57,7 +57,8 @@ struct LogConfig {
     return std::nullopt;
   }
 
-  // How long a segment may stay active: segment.ms, or less for a compacted topic with a compaction deadline.
+  // How long a segment may stay active: segment.ms, capped at max.compaction.lag.ms for a compacted topic, because the
+  // active segment is never compacted (KIP-354).
   [[nodiscard]] int64_t max_segment_ms() const {
     return is_compacted && max_compaction_lag_ms < segment_ms && max_compaction_lag_ms > 0 ? max_compaction_lag_ms
                                                                                            : segment_ms;

@@ -83,14 +83,14 @@ class MemoryFileSystem : public runtime::FileSystem {
   std::function<void()> on_sync;  // called during each sync
   int fail_writes_with = 0;
   std::map<std::string, std::pair<uint64_t, uint64_t>> unreadable;  // by path: reads of [first, second) get EIO
-  int renames_left = INT32_MAX;                                     // further renames fail
+  int renames_left = INT32_MAX;                                     // renames fail with EIO once this reaches 0
   int64_t clock_ms = 0;
   size_t descriptors = SIZE_MAX;  // limit on open file descriptors
   size_t descriptors_used = 0;
   uint64_t opens = 0;
   uint64_t writes = 0;
   uint64_t syncs = 0;
-  std::set<std::string> synced;  // paths
+  std::set<std::string> synced;
   uint64_t file_system_syncs = 0;
 
   runtime::task<runtime::io_result<runtime::FilePtr>> open(std::string path, runtime::OpenMode mode) override {
@@ -294,7 +294,7 @@ class MemoryEnvironment : public runtime::Environment {
   [[nodiscard]] uint64_t random() override {
     return random_ = random_ * 6364136223846793005ULL + 1442695040888963407ULL;
   }
-  // Off-shard work runs immediately or, if this is set, waits for finish_off_shard_work().
+  // If set, off-shard jobs wait for finish_off_shard_work(). Otherwise they run immediately.
   bool holds_off_shard_work = false;
   int off_shard_job_count = 0;
   void finish_off_shard_work() {

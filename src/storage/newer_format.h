@@ -11,12 +11,13 @@
 namespace moldau::storage {
 
 inline constexpr int8_t max_supported_magic = 2;
-// The magic value changes about once a decade, so anything higher is treated as garbage left by a power loss.
+// Kafka adds a message format about once a decade, so a magic above this value is treated as garbage left by a power
+// loss.
 inline constexpr int8_t max_plausible_magic = 9;
 
 struct NewerBatch {
   uint64_t position = 0;
-  Offset offset;  // from the first eight bytes, as in every format so far
+  Offset offset;  // read from the batch's first eight bytes, as in all formats so far
   int8_t magic = 0;
 };
 

@@ -23,7 +23,7 @@ Bytes newer_batch(Offset offset, int8_t magic = 3) {
   return batch;
 }
 
-// Writes eight records, of which the first four are flushed, followed by the raw bytes `more`.
+// Writes eight records, of which the first four are flushed, followed by the raw bytes `tail`.
 void write(LogWorld& world, const Bytes& more) {
   world.open();
   for (int i = 0; i < 4; ++i) {

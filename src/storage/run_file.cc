@@ -110,8 +110,9 @@ task<io_result<>> keep_run_file_open(runtime::FileSystem& files, DirectoryHealth
   co_return io_result<>{};
 }
 
-// Reaching the page cache is enough even if the disk fails: the marker can be lost only together with the records that
-// it warns about. If even that write fails, remove the file so that the next startup at least runs full recovery.
+// The marker only needs to reach the page cache, even on a failed disk: it warns about records that exist only in the
+// page cache, so a reboot loses the marker and those records together. If even that write fails, remove the run file so
+// that the next startup at least runs full recovery.
 task<io_result<>> write_failed_flush(runtime::FileSystem& files, std::string log_dir, std::string reason) {
   const auto file = co_await files.open(run_file_path_of(log_dir), OpenMode::create);
   if (!file) co_return fail(file.error());

@@ -10,7 +10,8 @@ namespace {
 
 constexpr const char* run_file_path = "/data/.moldau_run";
 
-// Simulates successive runs of a node. Each opens the log directory, gets the next broker epoch, and opens its logs.
+// Simulates successive runs of a node. Each run opens the log directory, gets the next broker epoch, and opens its
+// logs.
 struct Runs {
   MemoryEnvironment environment;
   int32_t epoch = 0;  // the broker epoch in the metadata log
@@ -136,7 +137,7 @@ TEST(RunFile, flush_failure_during_log_loading_is_recorded) {
   EXPECT_TRUE(runs.start().had_failed_flush);
 }
 
-// In this case the run file still dates from the previous boot.
+// When the flush fails, the run file still dates from the previous boot.
 TEST(RunFile, flush_failure_during_first_startup_after_power_loss_is_recorded) {
   Runs runs;
   runs.run();

@@ -1,5 +1,6 @@
-// Checksummed metadata that Moldau keeps about its logs. It protects what Apache Kafka's formats do not: base offsets,
-// leader epochs, indexes, checkpoints and the set of files. Apache Kafka ignores these files.
+// The seal (integrity checkpoint) and related files: checksummed metadata that Moldau keeps about its logs. They detect
+// corruption in the data that Apache Kafka's checksums do not cover: base offsets, leader epochs, indexes, checkpoints
+// and the set of segment files. Apache Kafka ignores these files.
 //
 // `moldau.manifest`, in a partition directory, describes the segments. `.moldau_seal`, in a log directory, records each
 // log's offsets every few seconds. `moldau.end` records the exact log end offset of a partition with few in-sync
@@ -22,12 +23,12 @@ inline constexpr std::string_view manifest_file = "moldau.manifest";
 inline constexpr std::string_view seal_file = ".moldau_seal";
 inline constexpr std::string_view end_file = "moldau.end";
 
-// Summarizes the base offsets and leader epochs of a segment's batches. The default means unknown, as for a segment
-// written by Apache Kafka.
+// Summarizes the base offsets and leader epochs of a segment's batches. A default-constructed layout means unknown, as
+// for a segment written by Apache Kafka.
 struct SegmentLayout {
   Offset end_offset = no_offset;  // the offset after the last batch
-  // There are no offset gaps, and each batch matches the leader epoch history, so any batch can be validated against
-  // its neighbors.
+  // True if the segment has no offset gaps and each batch matches the leader epoch history, so that any batch can be
+  // validated against its neighbors.
   bool is_dense = false;
   uint32_t header_crc = 0;  // covers each batch's base offset, leader epoch and CRC; 0 if unknown
 
@@ -55,10 +56,11 @@ struct SegmentSummary {
   friend bool operator==(const SegmentSummary&, const SegmentSummary&) = default;
 };
 
-// Corruption that makes a replica untrustworthy. Excludes quarantined ranges, which are repaired in place.
+// Corruption that makes a replica untrustworthy. Excludes quarantined ranges (corrupt byte ranges that are withheld
+// from readers), which are repaired in place.
 struct LogCorruption {
-  Offset from = no_offset;     // the log must be truncated here and replicated again
-  bool is_incomplete = false;  // records that may have been committed are missing from the end
+  Offset from = no_offset;     // offset at which to truncate the log and resume replication
+  bool is_incomplete = false;  // the log tail has lost records that may have been committed
 
   [[nodiscard]] bool needs_truncation() const { return from != no_offset; }
   [[nodiscard]] bool is_corrupt() const { return needs_truncation() || is_incomplete; }
@@ -67,7 +69,7 @@ struct LogCorruption {
 
 // The last time that a replica of a compacted log had all committed records, or was empty.
 struct LastCaughtUp {
-  int64_t at_ms = -1;               // by Log::expiry_now_ms(); -1 if unknown
+  int64_t at_ms = -1;               // on the Log::expiry_now_ms() clock; -1 if unknown
   int64_t delete_retention_ms = 0;  // delete.retention.ms at that time
   friend bool operator==(const LastCaughtUp&, const LastCaughtUp&) = default;
 };
@@ -79,7 +81,7 @@ struct SnapshotDigest {
   friend bool operator==(const SnapshotDigest&, const SnapshotDigest&) = default;
 };
 
-// The state of one log when the seal was written. The default means unknown.
+// The state of one log when the seal was written. A default-constructed value means unknown.
 struct LogSeal {
   Offset recovery_point{0};
   Offset log_start{0};  // 0 unless above the first segment's base offset

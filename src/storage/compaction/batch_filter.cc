@@ -156,7 +156,7 @@ log_result<> BatchFilter::filter_legacy(const RecordBatchHeader& header, ByteVie
   return {};
 }
 
-// A delete horizon that overflows is omitted.
+// Returns null if the delete horizon would overflow; the batch is then written without a delete horizon.
 std::optional<int64_t> BatchFilter::new_horizon_ms() const {
   const int64_t horizon_ms = protocol::wrapping_sum(rules_.now_ms, rules_.delete_retention_ms);
   return horizon_ms < 0 ? std::nullopt : std::optional(horizon_ms);
@@ -186,8 +186,8 @@ log_result<> BatchFilter::filter(ByteView batch, FilteredBatches& output) {
   }
 
   if (!retained_.empty()) {
-    // KIP-534: the first pass that sees a tombstone or removable marker sets the delete horizon. Later passes must keep
-    // it, or it would never expire.
+    // KIP-534: the first pass that sees a tombstone or removable marker sets the delete horizon. Later passes must not
+    // reset the horizon; otherwise the tombstone or marker would never expire.
     const bool sets_horizon = (has_tombstones || retention.is_unneeded_marker) &&
                               (!header.delete_horizon_ms() || MOLDAU_MUTANT("delete-horizon-set-anew"));
     if (std::ssize(retained_) == header.count && !sets_horizon) {
@@ -241,7 +241,8 @@ bool BatchFilter::is_last_producer_batch(const RecordBatchHeader& header) const 
   const auto last = last_records_.find(header.producer_id);
   if (last == last_records_.end()) return false;
   if (last->second.last_data_offset >= Offset(0)) return header.last_offset() == last->second.last_data_offset;
-  // If the producer wrote only markers, a marker must preserve its epoch, which fences older epochs.
+  // If the producer wrote only transaction markers, retain the markers of its latest epoch. They preserve the producer
+  // epoch, which is needed to fence zombie producers.
   return header.is_control() && header.producer_epoch == last->second.epoch;
 }
 

@@ -3,8 +3,9 @@
 // A record is retained if it is the latest for its key and is not a tombstone past its delete horizon (KIP-534).
 // Records past the end of the offset map are retained unchanged. A fully retained batch is copied verbatim. A partly
 // retained batch is re-encoded with the same codec, offsets, base sequence and last offset. A batch with no retained
-// records is dropped, unless it is the last batch of an active producer (whose sequence number is still needed) or of
-// the round; then an empty batch is retained.
+// records is dropped, except in two cases in which an empty batch is retained: the last batch of an active producer,
+// which preserves the producer's sequence number, and the last batch of the cleaning round, which preserves the last
+// offset.
 //
 // Pass batches in log order. Not thread-safe. Kafka's equivalents are Cleaner.cleanInto and MemoryRecords.filterTo.
 #pragma once
@@ -25,7 +26,7 @@ namespace moldau::storage {
 
 // The last write of an active producer.
 struct LastRecord {
-  Offset last_data_offset = no_offset;  // no_offset if it wrote only markers; those of its latest epoch are retained
+  Offset last_data_offset = no_offset;  // no_offset if the producer wrote only transaction markers
   ProducerEpoch epoch = no_producer_epoch;
 };
 using LastRecords = std::map<ProducerId, LastRecord>;
@@ -45,9 +46,9 @@ struct DecompressionLimits {
 };
 
 struct CleaningRules {
-  int64_t now_ms = 0;                   // start time of the round
-  int64_t delete_retention_ms = 0;      // delete.retention.ms
-  Offset upper_bound;                   // the batch that ends just before it is retained, even if empty
+  int64_t now_ms = 0;               // start time of the cleaning round
+  int64_t delete_retention_ms = 0;  // delete.retention.ms
+  Offset upper_bound;               // end of the cleanable range; the last batch before it is retained, even if empty
   bool keeps_legacy_tombstones = true;  // for the current segment; batches before magic 2 have no delete horizon
   CompressionLevels levels;
   DecompressionLimits limits;
@@ -93,9 +94,9 @@ class BatchFilter {
 
  private:
   struct BatchRetention {
-    bool drops_records = false;  // all records, without parsing them
+    bool drops_records = false;  // drop all records of the batch, regardless of their keys
     bool keeps_empty = false;
-    bool is_unneeded_marker = false;  // to be dropped once its delete horizon has passed
+    bool is_unneeded_marker = false;  // a marker with no remaining data; dropped after its delete horizon
   };
   [[nodiscard]] log_result<BatchRetention> check_batch_retention(const protocol::RecordBatchHeader& header,
                                                                  ByteView batch);
@@ -133,8 +134,8 @@ class BatchFilter {
 // The uncompressed record bytes of a batch: a view into either `batch` or `decompressed`, which never shrinks.
 [[nodiscard]] log_result<ByteView> uncompressed_records(const protocol::RecordBatchHeader& header, ByteView batch,
                                                         size_t memory_bytes, Bytes& decompressed);
-// Parses the first record of `rest`, a batch's uncompressed records, and advances past it. Fails with corrupt_message
-// if the record is malformed, or was compressed and exceeds `max_record_bytes`.
+// Parses the first record in `rest`, the unparsed part of a batch's uncompressed records, and advances `rest` past that
+// record. Fails with corrupt_message if the record is malformed, or was compressed and exceeds `max_record_bytes`.
 [[nodiscard]] log_result<RawRecord> next_record(const protocol::RecordBatchHeader& header, ByteView& rest,
                                                 int32_t max_record_bytes);
 // The records of a batch with magic 0 or 1.

@@ -143,7 +143,7 @@ TEST(BatchFilter, drops_records_without_a_key) {
   EXPECT_EQ(pass.filter.counts().records_without_key, 1U);
 }
 
-// KIP-534.
+// KIP-534: the delete horizon is stored in the batch header.
 TEST(BatchFilter, sets_the_delete_horizon_once_and_drops_expired_tombstones) {
   Pass first;
   first.set_latest("a", 0);
@@ -263,7 +263,8 @@ TEST(BatchFilter, drops_a_marker_without_data_after_its_delete_horizon) {
   EXPECT_TRUE(after_horizon.transactions.drain_retained_aborted().empty());
 }
 
-// A delete horizon set when the transaction appeared empty must be ignored while its data remains (KAFKA-13727).
+// A marker's delete horizon may have been set when its transaction appeared empty. The horizon must be ignored while
+// any of the transaction's data remains (KAFKA-13727).
 TEST(BatchFilter, never_drops_a_marker_before_the_data_of_its_transaction) {
   Pass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
@@ -284,7 +285,7 @@ TEST(BatchFilter, retains_a_marker_that_preserves_the_producer_epoch) {
   const Bytes retained = pass(marker(2, 1, false, now_ms));
   ASSERT_EQ(retained.size(), protocol::record_batch_header_bytes);
   EXPECT_TRUE(protocol::read_batch_header(retained).is_control());
-  EXPECT_EQ(pass(retained).size(), protocol::record_batch_header_bytes);  // already empty
+  EXPECT_EQ(pass(retained).size(), protocol::record_batch_header_bytes);  // an already empty batch is retained too
 }
 
 TEST(BatchFilter, keeps_the_transaction_index_entry_while_an_empty_batch_remains) {

@@ -13,9 +13,9 @@ namespace moldau::storage {
 
 struct CleanableLog {
   CleaningRange range;
-  bool is_checkpoint_invalid = false;  // out of range, so cleaning starts at the log start offset
-  uint64_t clean_bytes = 0;            // in segments that begin below the range
-  uint64_t cleanable_bytes = 0;        // in the range's segments
+  bool is_checkpoint_invalid = false;  // the checkpoint is out of range, so cleaning starts at the log start offset
+  uint64_t clean_bytes = 0;            // size of the segments that begin below the dirty range
+  uint64_t cleanable_bytes = 0;        // size of the segments in the dirty range
   int64_t delay_ms = 0;                // time by which max.compaction.lag.ms is exceeded, or 0
 
   [[nodiscard]] double dirty_ratio() const {
@@ -28,7 +28,8 @@ struct CleanableLog {
   }
 };
 
-// `checkpoint` is the end offset of the last round; null if the log was never cleaned.
+// `checkpoint` is the cleaner checkpoint, i.e. the end offset of the last cleaning round; null if the log was never
+// cleaned.
 runtime::task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset> checkpoint, int64_t now_ms);
 
 }  // namespace moldau::storage

@@ -1,11 +1,11 @@
 // CleanedTransactions: determines which transactional batches a cleaning pass may drop. Feed it the batches in log
 // order.
 //
-// Aborted data is dropped immediately. A marker becomes removable once a pass sees no data from its transaction; the
-// caller then retains it until its delete horizon, so that a consumer that read the data still sees the outcome. An
-// aborted transaction that is partly retained needs an entry in the cleaned segment's transaction index, and those
-// entries are collected here. One instance serves a whole pass, because a transaction may span segments. Does no I/O.
-// Kafka's equivalent is CleanedTransactionMetadata.
+// Aborted data is dropped immediately. A marker becomes removable once a pass sees no data from the marker's
+// transaction. The caller still retains the marker until its delete horizon, so that a consumer that has read the data
+// also sees the commit or abort. An aborted transaction that is partly retained needs an entry in the cleaned segment's
+// transaction index, and those entries are collected here. One instance serves a whole pass, because a transaction may
+// span segments. Does no I/O. Kafka's equivalent is CleanedTransactionMetadata.
 #pragma once
 
 #include <map>
@@ -27,8 +27,8 @@ class CleanedTransactions {
 
   // Returns true if the batch belongs to an aborted transaction.
   [[nodiscard]] bool on_data_batch(const protocol::RecordBatchHeader& batch);
-  // Returns true if no data from the marker's transaction was seen. `type` is null for a control batch that an earlier
-  // pass emptied.
+  // Returns true if the marker is removable, i.e. this pass has seen no data from the marker's transaction. `type` is
+  // null for a control batch that an earlier pass emptied.
   [[nodiscard]] bool on_control_batch(const protocol::RecordBatchHeader& batch,
                                       std::optional<protocol::ControlRecordType> type);
 
@@ -40,7 +40,7 @@ class CleanedTransactions {
  private:
   struct OngoingAbort {
     AbortedTransaction transaction;
-    bool has_data = false;  // so far in this pass
+    bool has_data = false;  // whether this pass has seen a data batch of the transaction
   };
 
   void begin_aborted_up_to(Offset offset);

@@ -42,7 +42,7 @@ TEST(CleaningReader, sees_committed_values_during_segment_swaps) {
     SimulatedLogWorld world(seed);
     world.max_open_files = 8;
     world.options = compacted_log_options();
-    world.options.config.delete_retention_ms = 86'400'000;  // consumer guarantees hold for this long
+    world.options.config.delete_retention_ms = 86'400'000;  // keeps tombstones and markers for slow consumers
     world.run([&](Log& log) { return clean_with_concurrent_readers(log, seed, reads); });
   }
   EXPECT_GT(reads, 100);

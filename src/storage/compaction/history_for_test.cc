@@ -233,7 +233,7 @@ void History::check_producers(const Log& log) const {
     const ProducerEntry* entry = log.producers().find(id);
     if (state.last_sequence < 0) continue;
     ASSERT_NE(entry, nullptr) << "producer " << id.value();
-    // The log only learns a new producer epoch from its first batch.
+    // The log learns a new producer epoch only from the first batch written with that epoch.
     if (entry->epoch != state.epoch && state.next_sequence == 0) continue;
     ASSERT_EQ(entry->epoch, state.epoch) << "producer " << id.value();
     ASSERT_EQ(entry->last_sequence(), state.last_sequence) << "producer " << id.value();

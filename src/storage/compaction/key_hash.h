@@ -1,4 +1,4 @@
-// The key hash used by compaction: 128-bit SipHash-2-4, with a random secret for each round.
+// The key hash used by compaction: 128-bit SipHash-2-4, with a random secret for each cleaning round.
 //
 // A collision would delete the older key's value, so the hash must be wide, and producers must not be able to craft
 // collisions. Hence the random secret, whereas Kafka uses plain MD5. Hashes are never persisted.

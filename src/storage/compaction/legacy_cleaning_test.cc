@@ -14,8 +14,8 @@ constexpr const char* first_segment = "00000000000000000000.log";
 
 class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
  protected:
-  // Magic 0: offsets 0 and 1, and 2 to 4 compressed. Magic 1: 5 and 6, and 7 to 10 compressed. Magic 2: 11. An active
-  // segment follows.
+  // Writes a segment with magic 0 at offsets 0 to 4 (2 to 4 compressed), magic 1 at offsets 5 to 10 (7 to 10
+  // compressed), and magic 2 at offset 11. An empty active segment follows.
   void open() {
     const protocol::Codec codec = GetParam();
     add(legacy_bytes_, encode({.magic = 0, .offset = 0, .value = "a0", .key = "a"}));
@@ -117,7 +117,8 @@ TEST_P(LegacyCleaning, tombstone_in_an_old_segment_is_removed_immediately) {
   world_.log->update_high_watermark(Offset(14));
   EXPECT_EQ(clean(Offset(13)), Offset(14));
   const std::vector<std::string> remaining = contents();
-  EXPECT_EQ(remaining[1], "2 1 -1: 1=b1@-1") << "it was not compacted with the rest";
+  EXPECT_EQ(remaining[1], "2 1 -1: 1=b1@-1")
+      << "the value must survive, because its tombstone was not in the offset map";
   EXPECT_TRUE(std::ranges::none_of(remaining, [](const std::string& batch) { return batch.contains("none"); }));
 }
 

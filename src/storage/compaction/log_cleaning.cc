@@ -16,7 +16,7 @@ using runtime::task;
 
 namespace {
 
-constexpr size_t max_chunk_output_bytes = 512 << 10;  // output per chunk; bounded because the shard itself writes it
+constexpr size_t max_chunk_output_bytes = 512 << 10;  // bounded because the output is written on the shard
 
 LastRecords last_records_of(const ProducerState& producers) {
   LastRecords last;
@@ -25,8 +25,9 @@ LastRecords last_records_of(const ProducerState& producers) {
   return last;
 }
 
-// The records that justify a deletion (a newer record for the key, a transaction marker) must be durable first.
-// Otherwise a power loss could lose them after the durable records they supersede were deleted.
+// The records that justify a deletion (a newer record for the key, or a transaction marker) must be durable before
+// cleaning starts. Otherwise the cleaner could delete a key's durable old value, and a power loss could then lose the
+// unflushed new value.
 task<log_result<>> commit_records(Log& log) {
   if (MOLDAU_MUTANT("compaction-by-unsynced-records")) co_return log_result<>{};
   MOLDAU_CO_TRY(const Log::Commit commit, co_await log.begin_commit());
@@ -113,8 +114,9 @@ class CleaningRound {
     if (options_.throttle && bytes > 0) co_await options_.throttle(bytes);
   }
 
-  // Reads `segment` from `position` and passes its batches to `visit`, off the shard. A chunk ends after chunk_bytes or
-  // when `should_yield()` is true; then `after_chunk(bytes)` runs on the shard. Returns false if the round must abort.
+  // Reads `segment` from `position` and passes its batches to `visit`, which runs off the shard. The work is split into
+  // chunks: a chunk ends after chunk_bytes or when `should_yield()` is true, and then `after_chunk(bytes)` runs on the
+  // shard. Returns false if the cleaning round must abort.
   template <class Visit, class ShouldYield, class AfterChunk>
   task<log_result<bool>> for_each_batch(SegmentPtr segment, uint32_t position, Visit visit, ShouldYield should_yield,
                                         AfterChunk after_chunk) {
@@ -172,7 +174,8 @@ class CleaningRound {
     co_return group_segments(sizes, {config.segment_bytes, config.segment_index_bytes, range_.first_uncleanable});
   }
 
-  // Returns false if the round must abort, leaving the group unchanged.
+  // Cleans a group of segments into one segment and swaps it in. Returns false, leaving the group unchanged, if the
+  // cleaning round must abort.
   task<log_result<bool>> clean_group(std::vector<SegmentPtr> group, CleanedTransactions& transactions) {
     MOLDAU_CO_TRY(SegmentPtr output, co_await log_.make_cleaned_segment(group.front()->base_offset()));
     auto is_written = co_await write_output(group, *output, transactions);
@@ -244,13 +247,14 @@ class CleaningRound {
 
 }  // namespace
 
-// Verify before cleaning: the cleaned segment would permanently make a corrupt base offset or leader epoch look valid.
+// Verifies the source segments before cleaning. Otherwise a corrupt base offset or leader epoch would be copied into
+// the cleaned segment, where it would look valid forever.
 static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningOptions& options) {
   for (const SegmentPtr& segment : log.segments_between(Offset(0), end)) {
     if (MOLDAU_MUTANT("compaction-believes-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
     (void)segment->refresh_trust(log.environment().wall_clock_ms());
-    // An empty file has no bytes to verify, but it may have lost its contents.
+    // An empty segment file has no bytes to verify, but still needs a check, because it may be empty due to data loss.
     const bool is_unverified = segment->size_bytes() == 0 && !segment->trust().is_fully_scanned();
     if (is_unverified || segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
       MOLDAU_CO_CHECK(

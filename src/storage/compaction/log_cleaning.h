@@ -19,7 +19,7 @@ namespace moldau::storage {
 struct CleaningOptions {
   OffsetMapLimits map;
   uint32_t io_buffer_bytes = 256 * 1024;  // read block size
-  uint64_t chunk_bytes = 4U << 20;        // bytes processed off the shard before returning to it
+  uint64_t chunk_bytes = 4U << 20;        // bytes processed per off-shard job
   // Waits until `bytes` more bytes may be read or written. Empty means unthrottled.
   std::function<runtime::task<void>(uint64_t bytes)> throttle;
   // Polled between chunks; returning true aborts the round.
@@ -34,7 +34,7 @@ struct CleaningRange {
 struct CleaningOutcome {
   bool is_finished = false;  // false if aborted, or if the log changed concurrently
   Offset next_dirty;         // first dirty offset of the next round
-  CleaningCounts counts;     // of the second pass
+  CleaningCounts counts;     // from the pass that rewrites the segments
   uint64_t map_bytes_read = 0;
   double map_utilization = 0;
 };

@@ -97,10 +97,11 @@ TEST(LogCleaning, makes_records_durable_before_cleaning) {
     return false;
   };
   ASSERT_TRUE(now(clean_log(*world.log, found.range, cleaning_options)));
-  EXPECT_EQ(durable, Offset(3)) << "when the first block was read";
+  EXPECT_EQ(durable, Offset(3)) << "the records must be durable before the first block is read";
 }
 
-// After a failed flush the kernel marks the pages clean, so a concurrent commit succeeds without making them durable.
+// After a failed flush the kernel marks the dirty pages clean, so the cleaner's concurrent fsync succeeds without
+// making the records durable.
 TEST(LogCleaning, concurrent_flush_failure_aborts_the_round_without_changes) {
   OldAndNewWorld world;
   const CleaningRange range = world.measure().range;
@@ -115,7 +116,7 @@ TEST(LogCleaning, concurrent_flush_failure_aborts_the_round_without_changes) {
   EXPECT_EQ(world.contents(), before);
 }
 
-// A fetch may hold a segment, or a file, while it is swapped out and even removed.
+// A fetch may still hold a segment or its file after the cleaner has replaced the segment and even deleted the file.
 TEST(LogCleaning, readers_of_a_replaced_segment_can_continue) {
   for (const size_t open_files : {4U, 64U}) {
     CompactedWorld world;
@@ -169,13 +170,13 @@ TEST(LogCleaning, full_disk_only_aborts_the_round) {
   world.open();
   for (int i = 0; i < 10; ++i) world.put(std::to_string(i), std::string(1000, 'v'));
   world.roll();
-  const auto segments = world.log->segments().front().size_bytes;
+  const auto original_bytes = world.log->segments().front().size_bytes;
   world.environment.disk.free_space_bytes = 500;
   const auto outcome = world.clean();
   ASSERT_FALSE(outcome);
   EXPECT_EQ(outcome.error().io_error_number, ENOSPC);
   EXPECT_FALSE(world.log->is_offline());
-  EXPECT_EQ(world.log->segments().front().size_bytes, segments);
+  EXPECT_EQ(world.log->segments().front().size_bytes, original_bytes);
   EXPECT_TRUE(world.leftovers().empty());
   world.environment.disk.free_space_bytes = INT64_MAX;
   EXPECT_TRUE(world.clean());

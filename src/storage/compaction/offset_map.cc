@@ -10,12 +10,12 @@
 
 namespace moldau::storage {
 
-// At 24 bytes per slot, this fits in a core's private cache.
+// At 24 bytes per slot, a table of this size fits in a core's private cache.
 static constexpr uint64_t max_initial_slots = 32 * 1024;
 static constexpr uint64_t growth_factor = 8;
 
 uint64_t OffsetMapLimits::max_keys() const {
-  // Always allow at least one key, or a round could make no progress. (The load factor may be NaN.)
+  // Always allow at least one key; otherwise a cleaning round could make no progress. (The load factor may be NaN.)
   const double factor = load_factor > 0 ? std::min(load_factor, 1.0) : 0.0;
   return std::max(static_cast<uint64_t>(static_cast<double>(slots()) * factor), uint64_t{1});
 }
@@ -25,7 +25,7 @@ void OffsetMap::Free::operator()(Slot* slots) const { std::free(slots); }
 OffsetMap::OffsetMap(const OffsetMapLimits& limits, uint64_t expected_keys, KeyHasher hasher)
     : hasher_(hasher), key_limit_(limits.max_keys()), max_keys_(key_limit_) {
   constexpr uint64_t min_slots = 16;
-  // Stay within the budget and, if it permits, leave a quarter of the slots empty.
+  // Leave a quarter of the slots empty if the memory limit permits.
   const uint64_t key_count = std::min(expected_keys, max_keys_);
   max_slot_count_ = std::max(std::min(key_count + key_count / 3 + min_slots, limits.slots()), uint64_t{1});
   max_keys_ = std::min(max_keys_, max_slot_count_);

@@ -1,10 +1,11 @@
 // OffsetMap: maps each key in a log's dirty range to the offset of its latest record, for one cleaning round.
 //
-// An entry holds only the key's hash and the offset. It takes 24 bytes, as in Kafka, so the same memory budget ends a
-// round at the same record. The table grows eightfold on demand, up to the round's needs and at most to the budget
-// (plus an eighth during the last resize), so a small key set stays in the CPU cache and little memory is zeroed. It
-// uses open addressing in hash order (Robin Hood hashing), which stays fast at high load factors. Not thread-safe.
-// Kafka's equivalent is SkimpyOffsetMap.
+// An entry holds only the key's hash and the offset. It takes 24 bytes, as in Kafka, so with the same
+// log.cleaner.dedupe.buffer.size the map fills up at the same record as Kafka's. The table starts small, so that a
+// small key set stays in the CPU cache and little memory is zeroed. It grows eightfold on demand, until it fits the
+// expected keys or reaches the memory limit (which is exceeded by an eighth during the last resize). The table uses
+// open addressing in hash order (Robin Hood hashing), which stays fast at high load factors. Not thread-safe. Kafka's
+// equivalent is SkimpyOffsetMap.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,8 @@
 
 namespace moldau::storage {
 
-// A round's limits: its worker's share of log.cleaner.dedupe.buffer.size, and log.cleaner.io.buffer.load.factor.
+// The size limits of an offset map: one cleaner worker's share of log.cleaner.dedupe.buffer.size, and
+// log.cleaner.io.buffer.load.factor.
 struct OffsetMapLimits {
   static constexpr uint64_t slot_bytes = 24;
 
@@ -29,8 +31,8 @@ struct OffsetMapLimits {
 
 class OffsetMap {
  public:
-  // `expected_keys` is an upper bound on the number of keys. If the limits allow fewer, put() reports when the map is
-  // full.
+  // `expected_keys` is an upper bound on the number of keys. If `limits` allows fewer keys, put() reports when the map
+  // is full.
   OffsetMap(const OffsetMapLimits& limits, uint64_t expected_keys, KeyHasher hasher);
 
   // Hashes a key for put() and find(), and prefetches its slot. Hash all keys of a batch before the first lookup,
@@ -39,7 +41,7 @@ class OffsetMap {
   // Adds a record, which must be newer than all earlier records. If the map is full, changes nothing and returns false,
   // even for an existing key (as in Kafka).
   [[nodiscard]] bool put(const KeyHash& key, Offset offset);
-  // Null if the key is not in the map.
+  // Returns the offset of the key's latest record, or null if the key is not in the map.
   [[nodiscard]] std::optional<Offset> find(const KeyHash& key) const;
 
   // The map covers all records up to and including this offset. Later records must not be cleaned yet.
@@ -53,7 +55,7 @@ class OffsetMap {
   struct Slot {
     uint64_t high;
     uint64_t low;
-    int64_t next_offset;  // the offset plus one; 0: an empty slot
+    int64_t next_offset;  // the record's offset plus one, so that 0 marks an empty slot
   };
   static_assert(sizeof(Slot) == OffsetMapLimits::slot_bytes);
   struct Free {
@@ -71,7 +73,7 @@ class OffsetMap {
 
   KeyHasher hasher_;
   uint64_t key_limit_;       // from OffsetMapLimits
-  uint64_t max_keys_;        // also capped by the expected key count
+  uint64_t max_keys_;        // key_limit_, capped by max_slot_count_
   uint64_t max_slot_count_;  // growth limit
   uint64_t slot_count_ = 0;
   uint64_t capacity_ = 0;  // key capacity of the current table

@@ -70,7 +70,7 @@ TEST(OffsetMap, holds_the_expected_number_of_keys) {
   }
 }
 
-// Fills the map through every resize, up to the budget.
+// Fills the map through every resize, up to the memory limit.
 TEST(OffsetMap, keeps_all_entries_when_resized) {
   constexpr uint64_t keys = rounds_for_test(900'000);
   OffsetMap map(limits_of(keys / 9 * 10, 0.9), 5'000'000, hasher);

@@ -1,5 +1,5 @@
-// Lightweight record parsing for compaction: extracts the fields that determine whether a record is retained, and the
-// bytes to copy if it is.
+// Lightweight record parsing for compaction: extracts the fields that determine whether a record is retained, and
+// locates the bytes to copy for a retained record.
 //
 // In a rewritten batch, only a record's timestamp delta changes, so the rest is copied verbatim. These are pure
 // functions over uncompressed bytes. Keys and values are bounds-checked against their record; headers are copied
@@ -20,8 +20,8 @@ struct RawRecord {
   int32_t offset_delta = 0;
   std::optional<ByteView> key;
   bool has_value = false;
-  ByteView encoded;          // including the length prefix
-  ByteView after_timestamp;  // from the offset delta to the end
+  ByteView encoded;          // the whole record, including the length prefix
+  ByteView after_timestamp;  // from the offset delta to the end of the record
 };
 
 // Parses and consumes the first record of `rest`.

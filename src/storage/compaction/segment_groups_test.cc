@@ -36,7 +36,7 @@ TEST(SegmentGroups, avoid_index_offset_overflow) {
   EXPECT_EQ(group_segments(last_fits, {1000, 1000, Offset(max_delta + 2)}), (Groups{1, 1}));
 }
 
-// Otherwise one empty segment would remain for every 2^31 offsets.
+// If empty segments were not merged across large offset gaps, one empty segment would remain for every 2^31 offsets.
 TEST(SegmentGroups, include_empty_segments_at_any_offset_distance) {
   const std::vector<SegmentSizes> segments{segment(0, 0), segment(5'000'000'000, 0), segment(9'000'000'000, 7)};
   EXPECT_EQ(group_segments(segments, {1000, 1000, Offset(9'000'000'010)}), (Groups{2, 1}));

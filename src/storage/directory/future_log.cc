@@ -13,7 +13,7 @@ using runtime::task;
 namespace {
 
 constexpr uint32_t copy_bytes = 1 << 20;
-constexpr uint64_t last_copy_max_bytes = 4 << 20;  // while appends are blocked
+constexpr uint64_t last_copy_max_bytes = 4 << 20;  // limit on the bytes copied while appends are blocked
 
 // The start offset for a full copy: the base offset of the first batch, which may be below the log start offset.
 task<log_result<Offset>> first_offset_of(Log& current) {
@@ -105,10 +105,10 @@ task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t ma
     co_return fail(Error(bytes_read.error()));
   }
   buffer.resize(*bytes_read);
-  // A future log must not use the reserved disk space either.
+  // Like client appends, copies to a future log must not use the reserved disk space.
   if (!future.health()->try_reserve_space(static_cast<int64_t>(buffer.size())))
     co_return fail(future.health()->full_error());
-  if (buffer.size() > future.config().segment_bytes) {  // written when segment.bytes was larger
+  if (buffer.size() > future.config().segment_bytes) {  // the batch predates a reduction of segment.bytes
     LogConfig config = future.config();
     config.segment_bytes = static_cast<uint32_t>(buffer.size());
     future.update_config(config);

@@ -12,7 +12,7 @@
 
 namespace moldau::storage {
 
-// The config of a future log: no retention of its own, and no flush before promotion.
+// Derives a future log's config from the current log's config by disabling retention and the flush policy.
 [[nodiscard]] LogConfig future_log_config(LogConfig config);
 
 // Truncates the future log to where it diverges from the current log, so that copying can continue from its end offset.
@@ -24,17 +24,18 @@ runtime::task<log_result<>> align_future(Log& current, Log& future);
 // reusable scratch space.
 runtime::task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t max_bytes, Bytes& buffer);
 
-// Replaces the current log with the future log: blocks appends, copies the last bytes, flushes, renames the directory
-// to the partition's name, closes the current log for writes, and calls `swap` before the blocked appends resume. The
-// caller must rename the current log's directory. Returns false if the future log lags too far behind and needs more
-// copying first. On error, the current log is unchanged.
+// Replaces the current log with the future log: blocks appends, copies the remaining batches, flushes the future log,
+// renames its directory to TOPIC-PARTITION, closes the current log for writes, and calls `swap` before the blocked
+// appends resume. The caller must rename the current log's directory. Returns false if the future log lags too far
+// behind and needs more copying first. On error, the current log is unchanged.
 runtime::task<log_result<bool>> promote_future(Log& current, Log& future, const std::function<void()>& swap);
 
 // Whether `log` contains all of `other`, judging by offsets and leader epochs (KIP-101). Ignores log start offsets.
 [[nodiscard]] bool contains_all_of(const Log& log, const Log& other);
 
-// The choice between two logs that both have the partition's name, as after a crash during a swap. Both contain all
-// records acknowledged until then, and only the log in use since then may contain more.
+// Which log to keep when two log directories both hold the same partition, as after a crash while a future log was
+// being promoted. Both logs contain all records acknowledged before the promotion. Only the log that was in use
+// afterward may contain later records.
 struct LogChoice {
   bool use_second = false;
   bool loses_records = false;  // the discarded log has records that the chosen log lacks; a crash cannot cause this

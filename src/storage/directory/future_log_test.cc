@@ -44,7 +44,7 @@ struct Directories {
   DirectoryHealthPtr b = std::make_shared<DirectoryHealth>("/b");
   std::shared_ptr<Log> current;
   std::shared_ptr<Log> future;
-  int acknowledged = 0;  // records of producer 7; each flushed
+  int acknowledged = 0;  // number of records from producer 7, all flushed
   bool is_moved = false;
 
   [[nodiscard]] LogOptions options(const DirectoryHealthPtr& health, const std::string& name) {
@@ -206,7 +206,7 @@ TEST(FutureLog, truncates_to_the_divergence_point_before_resuming) {
     EXPECT_FALSE(contains_all_of(*dirs.current, *dirs.future));
     EXPECT_TRUE(co_await align_future(*dirs.current, *dirs.future));
     EXPECT_EQ(dirs.future->log_end_offset(), Offset(5));
-    // Offsets that the current log no longer has are not read again.
+    // If the current log no longer has any of the copied offsets, the future log restarts at the new log start offset.
     EXPECT_TRUE(co_await dirs.current->truncate_fully_and_start_at(Offset(100)));
     EXPECT_TRUE(co_await align_future(*dirs.current, *dirs.future));
     EXPECT_EQ(dirs.future->log_start_offset(), Offset(100));
@@ -230,8 +230,8 @@ TEST(FutureLog, copies_a_log_whose_start_offset_is_inside_a_batch) {
   });
 }
 
-// Before the move, all records were deleted and a batch extending past them was truncated, so the future log starts and
-// ends at an unused offset. A crash restores the deleted records in the old log only.
+// Before the move, all records were deleted and the log was truncated mid-batch, so the empty future log starts and
+// ends at an offset that has no record. A crash then restores the deleted records, but only in the old log.
 TEST(FutureLog, empty_future_log_does_not_diverge_from_a_log_with_resurrected_records) {
   run_move_scenario([](Node&, Directories& dirs) -> task<void> {
     const auto append = [](Log& log, int64_t producer) -> task<void> {
@@ -249,7 +249,8 @@ TEST(FutureLog, empty_future_log_does_not_diverge_from_a_log_with_resurrected_re
       EXPECT_TRUE(choice.use_second);
       EXPECT_FALSE(choice.loses_records);
     }
-    // If it has a record of its own, from an epoch before the other log's latest, it is not discarded silently.
+    // If the future log has a record that the other log lacks, from an older leader epoch, discarding the future log
+    // must be reported as data loss.
     co_await append(*dirs.future, 10);
     const LogChoice choice = choose_log(*dirs.current, *dirs.future, false);
     EXPECT_FALSE(choice.use_second);

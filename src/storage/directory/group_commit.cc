@@ -7,7 +7,7 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-// Always exists in a formatted log directory.
+// syncfs needs an open file on the file system. This file exists in every formatted log directory.
 static constexpr std::string_view anchor_file = "meta.properties";
 
 // A round that runs out of file descriptors has flushed nothing, so it is safe to retry.
@@ -25,7 +25,7 @@ void GroupCommit::request(CommitMemberPtr member) {
 }
 
 task<> GroupCommit::run_rounds() {
-  co_await runtime::yield();  // batch with other appends in this turn
+  co_await runtime::yield();  // batch with other appends in this event loop iteration
   while (!next_.empty()) {
     const Members members = std::exchange(next_, {});
     for (const CommitMemberPtr& member : members) member->is_queued_ = false;
@@ -52,10 +52,11 @@ task<log_result<>> GroupCommit::commit(const Members& members) {
   std::vector<std::shared_ptr<Log>> with_new_files;
   for (const CommitMemberPtr& member : members) {
     std::shared_ptr<Log> log = member->log_to_commit();
-    if (log->health() != health_) continue;  // moved to another log directory since the request
+    if (log->health() != health_) continue;  // the log has moved to another log directory since the request
     MOLDAU_CO_TRY(Log::Commit pending, co_await log->begin_commit());
     if (pending.has_new_files) with_new_files.push_back(log);
-    // Above the limit, sync() flushes the whole file system, so there is no need to keep every file open.
+    // With more than max_individual_syncs files, sync() flushes the whole file system, so there is no need to keep
+    // every file open.
     if (files.size() <= max_individual_syncs)
       files.insert(files.end(), std::make_move_iterator(pending.files.begin()),
                    std::make_move_iterator(pending.files.end()));

@@ -1,10 +1,10 @@
 // GroupCommit: makes appends to many logs of one log directory durable with a single flush.
 //
-// There is one instance per log directory and shard, used only on that shard. After an append, a member requests a
-// commit and is notified on completion. One round runs at a time, and all requests that arrive meanwhile share the next
-// round, so batching grows with load. A round with few files syncs each file; with more, one syncfs is cheaper. A
-// failed flush takes the directory offline and is never retried, because the page cache can no longer be trusted to
-// match the disk.
+// There is one instance per log directory and shard, used only on that shard. After an append, a partition (a
+// CommitMember) requests a commit and is notified on completion. One commit round runs at a time, and all requests that
+// arrive meanwhile share the next round, so batching grows with load. A round with few files syncs each file; with many
+// files, a single syncfs call is cheaper. A failed flush takes the directory offline and is never retried, because the
+// page cache can no longer be trusted to match the disk.
 #pragma once
 
 #include <memory>
@@ -21,7 +21,7 @@ namespace moldau::storage {
 class CommitMember {
  public:
   virtual ~CommitMember() = default;
-  // The current log. A move to another log directory replaces it.
+  // Returns the partition's current log, which changes when the partition moves to another log directory.
   [[nodiscard]] virtual std::shared_ptr<Log> log_to_commit() = 0;
   // Called when a requested round completes. On success, the durable end offset is at least the log end offset at the
   // time of the request.
@@ -35,7 +35,7 @@ using CommitMemberPtr = std::shared_ptr<CommitMember>;
 
 struct GroupCommitMetrics {
   Counter* rounds = nullptr;
-  Counter* logs = nullptr;  // summed over all rounds
+  Counter* logs = nullptr;  // logs committed, summed over all rounds
   LatencyHistogram* flush = nullptr;
 };
 
@@ -65,7 +65,7 @@ class GroupCommit {
   runtime::FileSystem& files_;
   DirectoryHealthPtr health_;
   GroupCommitMetrics metrics_;
-  runtime::FilePtr anchor_;  // for syncfs; open for the lifetime of this object
+  runtime::FilePtr anchor_;  // any file on the file system; kept open for syncfs
   Members next_;
   bool running_ = false;
   runtime::Scope rounds_;

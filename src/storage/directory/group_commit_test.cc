@@ -42,7 +42,7 @@ struct CommitWorld : LogWorld {
   void append(size_t index) {
     Bytes batch = batch_of(3);
     EXPECT_TRUE(now(logs[index]->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)})));
-    environment.disk.syncs = 0;  // a new leader epoch is checkpointed immediately
+    environment.disk.syncs = 0;  // ignore the sync of the leader epoch checkpoint
   }
   void append_to_all() {
     for (size_t i = 0; i < logs.size(); ++i) append(i);
@@ -103,7 +103,7 @@ TEST(GroupCommit, failed_flush_takes_the_directory_offline_and_commits_nothing) 
   }
 }
 
-TEST(GroupCommit, concurrent_truncation_voids_the_commit) {
+TEST(GroupCommit, concurrent_truncation_invalidates_the_commit) {
   CommitWorld world(1);
   Log& log = *world.logs[0];
   world.append(0);

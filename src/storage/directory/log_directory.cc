@@ -21,7 +21,8 @@ constexpr std::string_view metadata_topic = "__cluster_metadata";
 constexpr uint64_t max_reserved_bytes = 64 * 1024 * 1024;
 constexpr std::string_view remote_index_cache = "remote-log-index-cache";
 
-// The number after "brokerEpoch" in {"version":0,"brokerEpoch":19}. Older Kafka leaves an empty file.
+// Parses the broker epoch from a clean shutdown marker such as {"version":0,"brokerEpoch":19}. Older Kafka releases
+// write an empty marker.
 std::optional<int64_t> parse_broker_epoch(std::string_view text) {
   boost::system::error_code error;
   const boost::json::value marker = boost::json::parse(text, error);
@@ -88,8 +89,8 @@ task<log_result<>> LogDirectory::read_seal() {
     seal_ = std::move(*seal);
   else
     log_error("{} is corrupt: using the checkpoints instead", name);
-  // The marker is stale: a clean shutdown finalizes the seal before writing it, and a marker from Apache Kafka would
-  // have a newer broker epoch.
+  // If the seal is not final, ignore the clean shutdown marker as stale: Moldau finalizes the seal before it writes the
+  // marker, and a marker written by Apache Kafka would have a newer broker epoch than the seal.
   if (seal && !seal_.is_final && previous_broker_epoch_.value_or(-1) <= seal_.broker_epoch) {
     had_clean_shutdown_ = false;
     previous_broker_epoch_.reset();
@@ -97,12 +98,14 @@ task<log_result<>> LogDirectory::read_seal() {
   co_return log_result<>{};
 }
 
-// The seal is valid only if no other run, for example of Apache Kafka, has followed the run that wrote it.
+// Rewrites the seal with this run's broker epoch, or discards a stale seal. The seal is stale if another run, for
+// example of Apache Kafka, has used the directory since the seal was written.
 task<log_result<>> LogDirectory::renew_seal(int64_t previous_epoch) {
   if (seal_state_ != SealState::current) co_return log_result<>{};
   if (seal_.broker_epoch != previous_epoch || MOLDAU_MUTANT("seal-ignored")) {
     seal_state_ = SealState::none;
-    // Keep the corruption flags: the other run may have crashed before this point, without repairing anything.
+    // Keep the corruption flags of the stale seal: the intervening run may have crashed early in startup, without
+    // repairing anything.
     std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.corruption.is_corrupt(); });
     for (SealEntry& entry : seal_.entries)
       entry.log = {.log_start = entry.log.log_start, .corruption = entry.log.corruption};
@@ -159,7 +162,8 @@ task<log_result<>> LogDirectory::begin_run(int64_t previous_epoch, int64_t curre
     log_info("{}: unclean shutdown without a reboot; checking only the log tails", path());
   else if (!was_empty_ && previous_epoch >= 0)  // not the first startup
     log_info("{}: unclean shutdown; recovering unflushed log segments", path());
-  // If this startup crashes too, the page cache is still intact.
+  // Write the run file now, so that if this startup crashes too, the next startup still knows that the page cache is
+  // intact.
   if (crashed_without_reboot_) MOLDAU_CO_CHECK(co_await write_run_file(environment_, path(), current_epoch));
   co_return log_result<>{};
 }
@@ -173,7 +177,7 @@ task<void> LogDirectory::prepare_run_file() {
 task<log_result<>> LogDirectory::mark_running() {
   if (is_offline() || health_->needs_recovery()) co_return log_result<>{};
   auto written = co_await write_run_file(environment_, path(), broker_epoch_);
-  if (written && is_offline())  // went offline during the write
+  if (written && is_offline())  // the directory went offline during the write
     written = co_await write_failed_flush(environment_.files(), path(), "while the logs were opened");
   if (!written) co_return fail(Error(written.error()));
   co_return log_result<>{};
@@ -232,12 +236,12 @@ void LogDirectory::fill(LogOptions& options) const {
   options.high_watermark = find(high_watermarks_, options.topic, options.partition);
   if (seal_state_ == SealState::corrupt) options.seal.emplace();
   const SealEntry* entry = seal_.find(options.topic, options.partition);
-  // A log that has never been opened successfully has no topic id.
+  // The seal entry of a log that has never been opened successfully has a zero topic id.
   const bool is_sealed = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
   if (is_sealed && !MOLDAU_MUTANT("void-seal-forgets-damage")) options.seal = entry->log;
   if (seal_state_ != SealState::current) return;
-  // Prefer the seal: checkpoints have no checksums and are never newer. A log without an entry was created after the
-  // seal.
+  // Prefer the seal's offsets, because the checkpoints have no checksums and are never newer than the seal. A log
+  // without a seal entry was created after the seal was written.
   options.seal = is_sealed ? entry->log : LogSeal{.active = {.base_offset = no_offset}};
   options.recovery_point = options.seal->recovery_point;
   options.log_start_offset = options.seal->log_start;
@@ -255,7 +259,8 @@ std::optional<Offset> LogDirectory::cleaner_offset(const std::string& topic, int
   const auto found = cleaner_offsets_.find({topic, partition});
   if (found == cleaner_offsets_.end()) return std::nullopt;
   if (seal_state_ != SealState::current) return found->second;
-  // Dirty records mistaken for clean could leave old values that outlive their tombstones.
+  // Cap the cleaner checkpoint, which has no checksum, at the offset in the seal. If the checkpoint were too high,
+  // dirty records would be treated as clean, and old values could outlive their tombstones.
   const SealEntry* entry = seal_.find(topic, partition);
   return entry == nullptr ? std::nullopt : std::optional(std::min(found->second, entry->cleaner_offset));
 }
@@ -320,12 +325,14 @@ task<log_result<>> LogDirectory::sync_all() {
 task<log_result<>> LogDirectory::mark_clean_shutdown(int64_t broker_epoch) {
   if (health_->needs_recovery())
     co_return fail(Error(ErrorCode::kafka_storage_error, path() + " needs log recovery because a write failed"));
-  // The marker also guarantees the index and snapshot writes made while closing the logs.
+  // The clean shutdown marker implies that the indexes and snapshots written while closing the logs are durable, so
+  // sync them first.
   if (auto synced = co_await sync_all(); !synced) {
     health_->handle_error(synced.error());
     co_return fail(std::move(synced.error()));
   }
-  // Remove the run file first: after a clean shutdown another program may write here, which would make it stale.
+  // Remove the run file first: after a clean shutdown, another program may write to this directory, which would make
+  // the run file stale.
   MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));
   co_return co_await write(clean_shutdown_file,
                            to_bytes(fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", broker_epoch)));

@@ -1,8 +1,8 @@
 // LogDirectory: one entry of log.dirs, with its lock, its partition directories and its checkpoints.
 //
-// Opened once at startup and used on a single shard. The logs may live on other shards and share only its
-// DirectoryHealth. It does not own the logs: their owner collects the offsets and checkpoints them periodically and at
-// shutdown. The checkpoints use Kafka's formats. meta.properties is not read here.
+// Opened once at startup and used on a single shard. The directory's logs may live on other shards and share only its
+// DirectoryHealth. LogDirectory does not own the logs: their owner collects their offsets and writes the checkpoints
+// periodically and at shutdown. The checkpoints use Kafka's formats. meta.properties is not read here.
 #pragma once
 
 #include <map>
@@ -47,19 +47,20 @@ class LogDirectory {
   // Whether the last run crashed without a reboot, so that the page cache survived and no data was lost. See
   // begin_run() for `previous_epoch`.
   [[nodiscard]] bool crashed_without_reboot(int64_t previous_epoch) const;
-  // Whether the last run shut down cleanly and sealed each log's end offset. Valid after begin_run().
+  // Whether the last run shut down cleanly and recorded each log's end offset in the seal (integrity checkpoint; see
+  // seal.h). Valid after begin_run().
   [[nodiscard]] bool was_sealed() const { return seal_state_ == SealState::current && had_clean_shutdown_; }
   // Whether a flush failed in the last run, which then shut down uncleanly.
   [[nodiscard]] bool had_failed_flush() const { return last_run_.had_failed_flush; }
-  // Removes a run file from an earlier boot. Otherwise an early flush failure in this run would be recorded in it, and
-  // the next startup would ignore that record.
+  // Removes a run file (run_file.h) from an earlier boot. Otherwise an early flush failure in this run would be
+  // recorded under the old boot id, and the next startup would ignore the failure.
   runtime::task<log_result<>> remove_stale_run_file();
   // Opens the run file, so that a directory failure can be recorded immediately. Called by begin_run().
   runtime::task<void> prepare_run_file();
   // Call before opening any log. Removes the clean shutdown marker. `previous_epoch` is this broker's epoch in the
-  // cluster metadata before startup (-1 if none), which identifies the directory's last writer; `current_epoch` is this
-  // run's. `trust_manifests` means that no other program has written here, so a missing or stale seal is treated as
-  // corrupt.
+  // cluster metadata before startup (-1 if none), which identifies the directory's last writer. `current_epoch` is the
+  // broker epoch of this run. `trust_manifests` means that no other program has written to this directory, so a missing
+  // or stale seal is treated as corrupt.
   runtime::task<log_result<>> begin_run(int64_t previous_epoch, int64_t current_epoch, bool trust_manifests = false);
   // Call once all logs are opened and recovered. Writes the run file, from which the next startup determines how this
   // run ended.
@@ -69,7 +70,8 @@ class LogDirectory {
   [[nodiscard]] const std::vector<FoundPartition>& found() const { return found_; }
   [[nodiscard]] bool is_empty() const { return was_empty_; }
 
-  // Fills in the directory, its health, the last shutdown's state, and the partition's checkpointed offsets.
+  // Sets the options that depend on this log directory: the partition's path, the directory health, how the last run
+  // ended, and the partition's checkpointed offsets. `options` must already identify the partition.
   void fill(LogOptions& options) const;
   // The partition's cleaner checkpoint, where compaction resumes; null if there is no entry.
   [[nodiscard]] std::optional<Offset> cleaner_offset(const std::string& topic, int32_t partition) const;
@@ -92,8 +94,8 @@ class LogDirectory {
   [[nodiscard]] const DirectorySeal& seal() const { return seal_; }
   runtime::task<log_result<>> write_seal(const DirectorySeal& seal);
 
-  // Each replaces a checkpoint file. `offsets` covers all partitions in this directory; log start offsets are listed
-  // only if above the first segment's base offset.
+  // Each of these functions atomically replaces a checkpoint file. `offsets` covers all partitions in this directory;
+  // log start offsets are listed only if above the first segment's base offset.
   runtime::task<log_result<>> write_recovery_points(std::vector<PartitionOffset> offsets);
   runtime::task<log_result<>> write_log_starts(std::vector<PartitionOffset> offsets);
   runtime::task<log_result<>> write_high_watermarks(std::vector<PartitionOffset> offsets);

@@ -11,8 +11,8 @@ namespace {
 using runtime::Environment;
 using runtime::task;
 
-// Startup acts on renames (once a log has its final name, the replaced log may be deleted), so they must survive a
-// power loss.
+// Startup relies on earlier renames: once a future log has its final name, the replaced log may be deleted. Those
+// renames must therefore survive a power loss.
 TEST(LogDirectoryCrash, begin_run_makes_renames_of_a_crashed_process_durable) {
   const std::string future_path = "/data/t-0.0123456789abcdef0123456789abcdef-future";
   const std::string final_path = "/data/t-0";

@@ -71,7 +71,7 @@ TEST(LogDirectory, reserves_disk_space_for_internal_use) {
   const auto directory = now(LogDirectory::open(environment, "/data"));
   ASSERT_TRUE(directory);
   const DirectoryHealthPtr health = (*directory)->health();
-  EXPECT_TRUE(health->try_reserve_space(INT32_MAX)) << "not measured yet";
+  EXPECT_TRUE(health->try_reserve_space(INT32_MAX)) << "free space is unlimited until the first measurement";
   environment.disk.total_space_bytes = 1'000'000;
   environment.disk.free_space_bytes = 10'100;
   now((*directory)->update_free_space());

@@ -22,9 +22,10 @@ class LeaderValidator {
   // Whether validation has to decompress or compress the batch.
   [[nodiscard]] bool uses_codec() const;
 
-  // Returns null and leaves the batch unchanged if validation would stall the shard.
+  // Validates the batch on the calling shard. Returns null and leaves the batch unchanged if the batch is so large that
+  // validation would stall the shard.
   [[nodiscard]] std::optional<ValidationResult> validate_if_small() const;
-  // Accesses only the batch, so it may run on any thread.
+  // Validates a batch of any size. Accesses only the batch, so it may run on any thread.
   [[nodiscard]] ValidationResult validate() const;
   // Prepares a validated batch for writing.
   void prepare_append(protocol::ValidatedBatch validated, PreparedAppend& prepared) const;

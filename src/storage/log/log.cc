@@ -51,7 +51,7 @@ task<log_result<>> Log::load(LoadReport& report) {
   LogLoader loader(state_, report, held);
   MOLDAU_CO_TRY(const Offset end, co_await loader.load());
   set_end(end);
-  // A corrupt log may have different records at these offsets, so the checkpointed high watermark does not apply.
+  // The records of a corrupt log may differ from those that were committed, so ignore the checkpointed high watermark.
   update_high_watermark(corruption().is_corrupt() ? Offset(0) : state_.options.high_watermark);
   if (state_.options.seal && !corruption().is_corrupt()) caught_up_ = state_.options.seal->caught_up;
   update_first_unstable();
@@ -73,7 +73,8 @@ std::vector<SegmentInfo> Log::segments() const {
 }
 
 LogSeal Log::seal() const {
-  // Only compacted logs need the timestamp. Round it down, so that an idle node rarely has to rewrite its seal.
+  // Only compacted logs need the last caught-up time. Round that time down, so that an idle node rarely has to rewrite
+  // its seal (integrity checkpoint).
   const int64_t step_ms = std::max<int64_t>(config().delete_retention_ms / 4, 3'600'000);
   return {.recovery_point = recovery_point(),
           .log_start = state_.log_start > state_.segments.begin()->first ? state_.log_start : Offset(0),
@@ -96,7 +97,8 @@ bool Log::was_recently_caught_up() const {
 void Log::set_persist_end_offset(bool enabled) {
   const bool is_newly_enabled = enabled && !persist_end_offset_;
   persist_end_offset_ = enabled;
-  // An ISR shrink commits records that were appended earlier, so persist the current end offset too.
+  // Persistence is enabled when the ISR shrinks. The shrink can commit records that were appended earlier, so persist
+  // the current log end offset now instead of waiting for the next append.
   if (is_newly_enabled && end_.offset > high_watermark_.offset && !is_closed_)
     background_.spawn(persist_end_in_background());
 }
@@ -212,7 +214,8 @@ task<log_result<>> Log::write_shutdown_state(const Held& held) {
 
 task<> Log::abandon() {
   co_await background_.join();
-  const Held held = co_await mutex_.lock();  // not Locked: the offsets are undefined if loading failed
+  // Skip the invariant checks, because the offsets are undefined if loading failed.
+  const Held held = co_await mutex_.lock();
   is_closed_ = true;
   state_.end_file_handle.reset();
   for (const auto& [base, segment] : state_.segments) segment->close_files();

@@ -1,11 +1,11 @@
 // Log: the records of one partition, stored in Apache Kafka's on-disk format.
 //
-// A Log belongs to one shard and must only be called there. A mutex serializes mutations in call order (it suspends
-// only while another mutation is suspended); reads take no lock. Operations fail with a storage::Error whose code is
-// meant for the client. A full disk or file descriptor exhaustion fails the append and leaves the log unchanged, and
-// the next append may succeed. (If only the flush for flush.messages fails that way, the records remain.) Any other I/O
-// error takes the log directory offline, and all further operations fail. Leadership and replication are handled by the
-// broker. Kafka's equivalent is UnifiedLog.
+// A Log belongs to one shard and must only be called on that shard. A mutex serializes mutations in call order (locking
+// suspends only while another mutation is suspended); reads take no lock. Operations fail with a storage::Error whose
+// code is meant for the client. A full disk or file descriptor exhaustion fails the append and leaves the log
+// unchanged, and the next append may succeed. (If the write succeeds and only the flush required by flush.messages
+// fails, the records remain in the log.) Any other I/O error takes the log directory offline, and all further
+// operations fail. Leadership and replication are handled by the broker. Kafka's equivalent is UnifiedLog.
 //
 // See docs/internals/log.md for the design.
 #pragma once
@@ -44,7 +44,8 @@ class Log {
   [[nodiscard]] const DirectoryHealthPtr& health() const { return state_.options.health; }
   [[nodiscard]] bool is_offline() const { return state_.options.health->is_offline(); }
   [[nodiscard]] std::optional<Uuid> topic_id() const { return state_.options.topic_id; }
-  // For a log opened without a topic id. Fails with inconsistent_topic_id if the log has a different id.
+  // Sets and persists the topic id of a log that was opened without it. Fails with inconsistent_topic_id if the log has
+  // a different id.
   runtime::task<log_result<>> assign_topic_id(Uuid topic_id);
 
   // --- offsets ---
@@ -56,8 +57,8 @@ class Log {
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const { return first_unstable_; }
   // Everything below this offset is on stable storage.
   [[nodiscard]] Offset recovery_point() const { return state_.durability.recovery_point(); }
-  // All records below this offset are on stable storage, though indexes and snapshots may need rebuilding. It is at
-  // least the recovery point and advances with each group commit (group_commit.h).
+  // All records below this offset are on stable storage, though indexes and producer snapshots may need rebuilding.
+  // This offset is never below the recovery point, and advances with each group commit (group_commit.h).
   [[nodiscard]] Offset durable_end_offset() const { return state_.durability.durable_end(); }
   // Sets the high watermark, clamped to the log start and log end offsets. Returns the new value.
   Offset update_high_watermark(Offset to);
@@ -74,11 +75,12 @@ class Log {
   // Returns a verification guard for append_as_leader; call before querying the transaction coordinator (KIP-890).
   // Returns 0 if the transaction is already open.
   uint64_t start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump);
-  // Whether this guard is still valid. The producer's next transactional batch or marker invalidates it.
+  // Whether a guard from start_verification() is still valid. The producer's next transactional batch or transaction
+  // marker invalidates the guard.
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const {
     return state_.producers.is_verified(id, guard);
   }
-  // Call when this log replaces `current`, so that its verification guards stay valid.
+  // Call when this log replaces `current`, so that the transaction verification guards issued by `current` stay valid.
   void adopt_verifications(const Log& current) { state_.producers.adopt_verifications(current.producers()); }
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const {
     return state_.producers.has_ongoing_transaction(id, epoch);
@@ -90,13 +92,15 @@ class Log {
   // offset or above the log end offset.
   runtime::task<log_result<ReadInfo>> read(Offset from, uint32_t max_bytes, bool min_one_batch,
                                            ReadIsolation isolation);
-  // Also adds subsequent leader appends to `cache`, which must outlive all appends and reads. Null disables caching.
+  // Makes subsequent leader appends also add their batches to `cache`, which must outlive all appends and reads. Null
+  // disables caching.
   void set_tail_cache(TailCache* cache) {
     tail_cache_ = cache;
     tail_ = TailCache::Handle::none;
   }
-  // Fast path for caught-up readers: returns from memory the same bytes as read(), possibly none. No aborted
-  // transaction overlaps them. Returns null on a cache miss; call read() then.
+  // Fast path for caught-up readers: returns the same batches as read() would, possibly none, but from the tail cache.
+  // The result never contains aborted records that a read_committed consumer must filter out. Returns null on a cache
+  // miss, in which case the caller must use read().
   [[nodiscard]] std::optional<Bytes> read_tail(Offset from, size_t max_bytes, ReadIsolation isolation);
   // For ListOffsets: the first record with a timestamp of at least `timestamp_ms`, or the offset for a sentinel
   // timestamp; null if there is none. latest_timestamp yields the log end offset; the caller applies the high watermark
@@ -106,7 +110,7 @@ class Log {
   // --- leader epochs ---
   [[nodiscard]] std::optional<LeaderEpoch> latest_epoch() const;
   [[nodiscard]] const LeaderEpochs& leader_epochs() const { return state_.epochs; }
-  // Null if the epoch is unknown (the undefined end offset of KIP-320).
+  // Returns the end offset of a leader epoch, or null if the epoch is unknown (the undefined end offset of KIP-320).
   [[nodiscard]] std::optional<EpochEnd> end_offset_for_epoch(LeaderEpoch epoch) const {
     return state_.epochs.end_offset_for(epoch, end_.offset);
   }
@@ -126,33 +130,35 @@ class Log {
   // Rolls a new segment and returns its base offset.
   runtime::task<log_result<Offset>> roll();
   // Deletes all records at and above `offset`. Returns false if there is nothing to truncate. `leader_epoch`, if set,
-  // is the epoch of the leader being followed; like an append, the call fails once that epoch is fenced.
+  // is the epoch of the leader being followed; like an append, the call fails with not_leader_or_follower once that
+  // epoch is fenced.
   runtime::task<log_result<bool>> truncate_to(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
   // Deletes all records and restarts the log at `offset`.
   runtime::task<log_result<>> truncate_fully_and_start_at(Offset offset, std::optional<LeaderEpoch> leader_epoch = {});
   // Advances the log start offset (DeleteRecords, KIP-107). Returns false if it did not change. Fails with
   // offset_out_of_range above the high watermark.
   runtime::task<log_result<bool>> delete_records_before(Offset offset);
-  // Deletes old segments by log start offset, retention.bytes and retention.ms, and returns their number. The files are
-  // removed after file.delete.delay.ms.
+  // Deletes segments that are below the log start offset or that breach retention.bytes or retention.ms. Returns the
+  // number of segments deleted. Their files are removed after file.delete.delay.ms.
   runtime::task<log_result<int>> delete_old_segments();
-  // In a schedule topic, limits retention to records below `offset`, none of which is pending delivery. Retention
-  // deletes nothing before the first call.
+  // For a schedule topic (delayed delivery): allows retention to delete records below `offset`, because no record below
+  // it is pending delivery. Retention deletes nothing from such a topic before the first call.
   void release_before(Offset offset) { released_before_ = offset; }
   // Removes the files whose delete delay has elapsed. Call periodically and before close().
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
   [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
 
   // --- corruption (log_corruption.cc, docs/internals/scrubbing.md) ---
-  // Reads and verifies a whole segment, quarantines corrupt ranges and rebuilds invalid indexes. Returns false if it
-  // was canceled or the segment was concurrently removed.
+  // Reads and verifies a whole segment, quarantines (stops serving) corrupt ranges and rebuilds invalid indexes.
+  // Returns false if verification was canceled, or if the segment was removed or the log truncated concurrently.
   runtime::task<log_result<bool>> verify_segment(SegmentPtr segment, const SegmentVerificationOptions& options);
   // The corrupt ranges, in offset order.
   [[nodiscard]] std::vector<QuarantinedRange> quarantined() const;
-  // Whether any range may be quarantined.
+  // Whether the log may contain quarantined (corrupt) ranges.
   [[nodiscard]] bool has_corruption() const { return has_corruption_; }
 
-  // Replica-level corruption state and its description. Persists across restarts. See docs/internals/corruption.md.
+  // Whether this replica needs truncation or is missing records, and why. The corruption state persists across
+  // restarts. See docs/internals/corruption.md.
   [[nodiscard]] const LogCorruption& corruption() const { return state_.corruption; }
   [[nodiscard]] const std::string& corruption_reason() const { return state_.corruption_reason; }
   void record_corruption(LogCorruption flags, std::string reason) {
@@ -164,16 +170,17 @@ class Log {
   runtime::task<log_result<>> truncate_corruption(LeaderEpoch leader_epoch);
   // Call when the replica has caught up with a leader or won an unclean leader election.
   void mark_complete() { state_.corruption.is_incomplete = false; }
-  // Accepts the data loss when there is no other replica to repair from.
+  // Clears the corruption state, accepting the data loss. Call when there is no other replica to repair from.
   void accept_data_loss() { state_.corruption = {}; }
   // Records that this replica has all committed records or is empty.
   void mark_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
-  // Whether other replicas still have every tombstone and transaction marker written since mark_caught_up().
+  // Whether the last mark_caught_up() was within delete.retention.ms, so that other replicas still have every tombstone
+  // and transaction marker written since.
   [[nodiscard]] bool was_recently_caught_up() const;
-  // Whether each append also writes the log end offset to `moldau.end`, so that it is known after a crash without
-  // querying another replica.
+  // Sets whether each append also writes the log end offset to `moldau.end`, so that after a process crash a lost log
+  // tail can be detected without querying another replica.
   void set_persist_end_offset(bool enabled);
-  // This log's entry in the log directory's seal.
+  // Returns this log's entry for the log directory's seal (integrity checkpoint, see seal.h).
   [[nodiscard]] LogSeal seal() const;
 
   // --- compaction, for compaction/log_cleaning.h ---
@@ -183,13 +190,13 @@ class Log {
   }
   // The aborted transactions that overlap [from, to).
   runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_between(Offset from, Offset to);
-  // An empty segment in the `.cleaned` stage, not yet part of the log.
+  // Creates an empty segment whose files have the `.cleaned` suffix. The segment is not yet part of the log.
   runtime::task<log_result<SegmentPtr>> make_cleaned_segment(Offset base_offset);
   // Removes a `.cleaned` segment. Errors are logged.
   runtime::task<> discard_cleaned_segment(SegmentPtr segment);
-  // Replaces adjacent segments with a cleaned segment that has the base offset of the first. Crash-safe at every step;
-  // in-flight reads of replaced segments continue. Returns false, discarding `cleaned`, if the log changed
-  // concurrently.
+  // Replaces adjacent segments with a cleaned segment that has the base offset of the first replaced segment.
+  // Crash-safe at every step; in-flight reads of replaced segments continue. Returns false, discarding `cleaned`, if
+  // the log changed concurrently.
   runtime::task<log_result<bool>> swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
   [[nodiscard]] Offset active_base_offset() const { return active().base_offset(); }
 
@@ -197,12 +204,13 @@ class Log {
   // Flushes the whole log to stable storage.
   runtime::task<log_result<>> flush();
   [[nodiscard]] bool is_flush_due(int64_t now_ms) const;
-  // The files to sync to make all records below `end` durable. Pass it to end_commit() once they are synced.
+  // This log's part of a group commit: the files to sync to make all records below `end` durable. After syncing the
+  // files, pass this object to end_commit().
   struct Commit {
     Offset end{0};
     uint64_t truncations = 0;
     std::vector<runtime::FilePtr> files;
-    bool has_new_files = false;  // if so, the directory must be synced too
+    bool has_new_files = false;  // new files require a sync of the partition directory too
   };
   runtime::task<log_result<Commit>> begin_commit();
   void end_commit(const Commit& commit);
@@ -240,10 +248,11 @@ class Log {
   // --- replacement by a future log, for future_log.h ---
   // Blocks mutations until the returned guard is destroyed.
   [[nodiscard]] runtime::task<runtime::Mutex::Guard> block_writes() { return mutex_.lock(); }
-  // Fails blocked and later writes, because another log has replaced this log. Reads continue.
+  // Fails pending and future writes, because another log has replaced this log. Reads continue to work.
   void close_for_writes() { is_closed_ = true; }
   [[nodiscard]] bool is_closed() const { return is_closed_; }
-  // Advances the log end offset to `offset`, to match a current log that ends with an offset gap.
+  // Advances the log end offset to `offset`. A future log needs this if the log that it replaces ends with an offset
+  // gap.
   runtime::task<log_result<>> advance_end_offset(Offset offset);
   // Copies the producer state of a log with the same end offset, including producers whose records have been deleted.
   runtime::task<log_result<>> copy_producer_state(const Log& current);
@@ -281,7 +290,7 @@ class Log {
   }
   [[nodiscard]] runtime::FileSystem& files() const { return state_.files(); }
   [[nodiscard]] Segment& active() const { return state_.active(); }
-  // Reports an error to the directory's health and returns it.
+  // Reports `error` to DirectoryHealth, which may take the log directory offline, and returns the error unchanged.
   [[nodiscard]] Error handle_error(Error error) const {
     state_.options.health->handle_error(error);
     return error;
@@ -355,17 +364,17 @@ class Log {
   runtime::task<log_result<>> begin_segment(const Held& held, Offset base);
   runtime::task<log_result<>> replace_empty_segment(const Held& held);
 
-  // log_flush.cc; functions without a Held parameter acquire the mutex as needed
+  // log_flush.cc; functions without a LockGuard parameter acquire the mutex as needed
   runtime::task<> flush_in_background(Offset below);
   runtime::task<log_result<>> flush_below(Offset offset);
   // The files that a flush must sync.
   struct UnsyncedFiles {
     std::vector<runtime::FilePtr> files;
-    bool has_new_files = false;  // if so, the directory must be synced too
-    Offset active_base;          // base offset of the active segment at that time
+    bool has_new_files = false;  // new files require a sync of the partition directory too
+    Offset active_base;          // base offset of the active segment when the files were collected
   };
   runtime::task<log_result<UnsyncedFiles>> unsynced_files(Offset from, Offset offset);
-  // Any error in these, except file descriptor exhaustion, takes the directory offline.
+  // Any error in these sync functions, except file descriptor exhaustion, takes the log directory offline.
   runtime::task<log_result<>> sync(const std::vector<runtime::FilePtr>& unsynced);
   runtime::task<log_result<>> sync_directory();
   runtime::task<Error> flush_failed(runtime::IoError error);
@@ -397,7 +406,7 @@ class Log {
   LeaderEpoch leader_epoch_ = no_leader_epoch;  // the highest epoch passed to begin_leader_epoch()
   OffsetMetadata end_;
   TailCache* tail_cache_ = nullptr;
-  TailCache::Handle tail_ = TailCache::Handle::none;  // the cached batch whose append last moved `end_`
+  TailCache::Handle tail_ = TailCache::Handle::none;  // the most recently appended batch, if it is in the tail cache
   OffsetMetadata high_watermark_;
   std::optional<Offset> first_unstable_;
   Offset released_before_{0};

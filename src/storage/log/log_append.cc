@@ -50,8 +50,8 @@ log_result<> parse_batches(ByteView records, AppendOrigin origin, LeaderEpoch ep
       return fail(Error(
           ErrorCode::invalid_record,
           fmt::format("batch has leader epoch {}, but the current leader epoch is {}", header.leader_epoch, epoch)));
-    // Written in a leader epoch that this follower has not seen yet, so the logs may have diverged. These batches will
-    // be fetched again.
+    // This batch was written in a leader epoch that the follower has not seen yet, so the logs may have diverged. Stop
+    // here; the remaining batches will be fetched again.
     if (origin == AppendOrigin::replication && header.leader_epoch > epoch) break;
     if (!protocol::is_crc_valid_any_magic(bytes))
       return fail(corrupt(fmt::format("checksum mismatch in the batch at offset {}", header.base_offset)));
@@ -79,7 +79,7 @@ log_result<> admit_producer(const LeaderAppend& append, const RecordBatchHeader&
         Error(ErrorCode::out_of_order_sequence_number,
               fmt::format("out-of-order sequence for producer {}: the batch before sequence {} was not appended",
                           header.producer_id, header.base_sequence)));
-  // All producers treat this error as retriable.
+  // NOT_ENOUGH_REPLICAS is used because all producer clients treat it as retriable.
   if (append.origin == AppendOrigin::client && environment.memory_alarm() >= AlarmLevel::no_new_ids)
     return fail(Error(ErrorCode::not_enough_replicas, "the broker rejects new producers during a memory alarm"));
   return {};
@@ -99,8 +99,9 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
   log_result<AppendInfo> info;
   {
     const Locked held(*this, co_await mutex_.lock());
-    if (is_closed_) co_return fail(closed_error());  // before mutating the records, which may be retried on another log
-    if (end_.offset.value() >= INT64_MAX - INT32_MAX)  // one more batch could overflow it
+    // Check before validation modifies the batch, because the append may be retried on another log.
+    if (is_closed_) co_return fail(closed_error());
+    if (end_.offset.value() >= INT64_MAX - INT32_MAX)  // one more batch could overflow the log end offset
       co_return fail(
           Error(ErrorCode::unknown_server_error, fmt::format("{}-{} has run out of offsets", topic(), partition())));
     PreparedAppend prepared;
@@ -113,11 +114,12 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
         MOLDAU_CO_CHECK(admit_producer(append, header, *state_.options.environment));
       const LeaderValidator check(batch, append, config(), end_.offset, now_ms(),
                                   state_.options.environment->memory_plan().max_batch_bytes);
-      // One request may have thousands of small batches that each take a millisecond.
+      // One request may have thousands of small compressed batches that each take a millisecond to validate, so offload
+      // even small batches once this event loop iteration has run too long.
       const bool should_offload = check.uses_codec() && runtime::Shard::current().is_turn_long();
       auto validation = should_offload ? std::nullopt : check.validate_if_small();
-      // Other partitions on this shard continue. Appends to this partition block on the mutex, so the validation inputs
-      // cannot change.
+      // While validation runs on another thread, the shard keeps serving its other partitions. Appends to this
+      // partition block on the mutex, so the validation inputs cannot change.
       if (!validation) co_await state_.options.environment->run_off_shard([&] { validation = check.validate(); });
       if (!*validation) co_return fail(Error(std::move((*validation).error())));
       check.prepare_append(std::move(**validation), prepared);
@@ -157,7 +159,9 @@ task<log_result<>> Log::update_leader_epochs(const Held& held, const PreparedApp
     if (batch.leader_epoch > no_leader_epoch && state_.epochs.assign(batch.leader_epoch, batch.base_offset))
       state_.epochs_changed = true;
   }
-  if (has_epoch_regressed) {  // the log came from another cluster, and its epochs were just dropped from the history
+  // A lower leader epoch means that the existing records came from another cluster. Their epochs were just dropped from
+  // the leader epoch history, so those records can no longer be validated against the history.
+  if (has_epoch_regressed) {
     for (const auto& [base, segment] : state_.segments) segment->layout().is_dense = false;
     co_await state_.write_manifest(held);
   }
@@ -165,8 +169,8 @@ task<log_result<>> Log::update_leader_epochs(const Held& held, const PreparedApp
   co_return co_await state_.write_epochs(held);
 }
 
-// A log that was compacted on another replica has offset gaps. The manifest must record that before the batches are
-// written, or the gaps would be mistaken for corruption.
+// Batches replicated from a compacted log can have offset gaps. The segment manifest must record that the segment has
+// gaps before the batches are written; otherwise recovery would mistake the gaps for corruption.
 task<> Log::record_offset_gaps(const Held& held, const PreparedAppend& prepared) {
   SegmentLayout layout = active().layout();
   layout.header_crc = 0;
@@ -240,8 +244,8 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   const ByteView parts[] = {prepared.bytes};
   if (auto written = co_await segment.append(parts, prepared.batches, config()); !written) {
     const Error error = handle_error(std::move(written.error()));
-    // The partial write was truncated; make that durable. If a power loss resurrected it, recovery would end the log
-    // there and drop all later segments.
+    // The failed append has truncated its partial write; sync that truncation. If the partial write reappeared after a
+    // power loss, recovery would treat it as a torn tail and drop all later segments.
     if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
     co_return fail(error);
   }
@@ -296,8 +300,8 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
         return fail(Error(ErrorCode::invalid_producer_epoch,
                           fmt::format("producer {} has epoch {}, which is lower than the last seen epoch {}",
                                       batch.producer_id, batch.producer_epoch, entry->epoch)));
-      // KIP-890: a late batch must not open a transaction that the coordinator does not know. No marker would end it,
-      // so it would block the last stable offset.
+      // KIP-890: a late batch must not open a transaction that the coordinator is unaware of. No marker would ever end
+      // this hanging transaction, so the last stable offset could not advance.
       if (state_.producers.config().verify_transactions && !batch.is_control() &&
           !state_.producers.is_verified(batch.producer_id, guard))
         return fail(

@@ -1,4 +1,5 @@
-// Large batches are validated off the shard. Tests which appends may overtake them and which must wait.
+// Large batches are validated on a worker thread (off the shard). These tests check which other appends may proceed in
+// the meantime and which must wait.
 #include <gtest/gtest.h>
 
 #include "runtime/scope.h"

@@ -11,9 +11,9 @@ runtime::task<storage::log_result<>> read_log_bytes(storage::Log& log, Offset fr
   const auto bytes_read = co_await read.file->read_at(read.position, into);
   if (!bytes_read) co_return fail(storage::Error(bytes_read.error()));
   if (*bytes_read < into.size())
-    co_return fail(
-        Error(protocol::ErrorCode::corrupt_message, fmt::format("{} ends at position {}, in the middle of its records",
-                                                                read.file->path(), read.position + *bytes_read)));
+    co_return fail(Error(protocol::ErrorCode::corrupt_message,
+                         fmt::format("{} is shorter than expected: end of file at position {}", read.file->path(),
+                                     read.position + *bytes_read)));
   co_return storage::log_result<>{};
 }
 

@@ -88,7 +88,8 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
 
 task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
   MOLDAU_CO_CHECK(co_await remove_from_manifest(state_, held, replaced));
-  // A repair may add batches that this replica never had and whose leader epochs it does not know.
+  // A repair may add batches whose leader epochs are not in this replica's leader epoch history, so the segment cannot
+  // be validated against that history.
   if (config().is_compacted) cleaned->layout().is_dense = false;
   cleaned->trust().record_full_scan(cleaned->size_bytes(), {});
   cleaned->record_own_write(now_ms());
@@ -109,11 +110,11 @@ task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vecto
   ++swaps_;
   MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
   co_await state_.write_manifest(held);
-  replaced.erase(replaced.begin());  // the cleaned segment inherits the first producer snapshot
+  replaced.erase(replaced.begin());  // keep the first segment's producer snapshot for the cleaned segment
   co_return co_await state_.delete_snapshots_of(held, replaced);
 }
 
-// File positions in these segments are no longer valid; resolve() recomputes them.
+// Clears the cached file positions that point into these segments; resolve_position() recomputes them.
 void Log::invalidate_positions_in(const std::vector<SegmentPtr>& segments) {
   for (OffsetMetadata* metadata : {&high_watermark_, &first_unstable_metadata_})
     for (const SegmentPtr& segment : segments)

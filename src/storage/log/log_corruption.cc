@@ -1,5 +1,5 @@
-// Verifies bytes on their first read after the log is opened, and quarantines corrupt ranges so that they are never
-// served. This code writes only indexes. See docs/internals/scrubbing.md.
+// Verifies segment data the first time it is read after the log is opened, and quarantines corrupt ranges so that they
+// are never served. This code may rebuild indexes, but never modifies records. See docs/internals/scrubbing.md.
 #include <algorithm>
 #include <cerrno>
 
@@ -18,7 +18,8 @@ using runtime::task;
 namespace {
 
 constexpr uint32_t check_block_bytes = 512 * 1024;
-constexpr uint32_t max_inline_check_bytes = 64 * 1024;  // takes a few microseconds, less than a thread handoff
+// Verifying this many bytes takes a few microseconds, which is less than a handoff to a worker thread.
+constexpr uint32_t max_inline_check_bytes = 64 * 1024;
 
 }  // namespace
 
@@ -32,9 +33,9 @@ void Log::review_trust(const SegmentPtr& segment) {
   if (!segment->refresh_trust(now_ms())) background_.spawn(check_in_background(segment));
 }
 
-// A write by another process between two appends leaves no trace in the file's metadata. Verifying every read would
-// double its cost, so reads of all but the newest records are reverified within a budget. Returns true if this read's
-// bytes must be verified again.
+// If another process writes to a segment file between two of our appends, the file's size and modification time do not
+// reveal it. Verifying on every read would double the cost of reads, so reads of all but the newest records are
+// reverified only up to a rate limit. Returns true if the range being read was marked unverified.
 bool Log::distrust_for_read(Segment& segment, const BatchLocation& first, uint32_t max_bytes) {
   if (!segment.was_appended_to() || MOLDAU_MUTANT("appends-hide-a-foreign-write")) return false;
   const int64_t now = now_ms();
@@ -51,8 +52,8 @@ task<> Log::check_in_background(SegmentPtr segment) {
     log_error("cannot verify {}: {}", segment->path(FileKind::log), checked.error().message);
 }
 
-// Verifies the batches of which recovery read only the headers. If there are too many bytes, they are verified on first
-// read instead, like all other batches.
+// Verifies the batches that recovery replayed from their headers alone. If they exceed `max_bytes`, they are verified
+// on first read instead, like all other batches.
 task<log_result<>> Log::check_skimmed_batches() {
   constexpr uint32_t max_bytes = 8 << 20;
   if (state_.unverified_replay_start >= state_.unverified_replay_end) co_return log_result<>{};
@@ -62,7 +63,8 @@ task<log_result<>> Log::check_skimmed_batches() {
   if (last->size_bytes() - begin > max_bytes) co_return log_result<>{};
   review_trust(last);
   MOLDAU_CO_CHECK(co_await ensure_verified(last, begin, last->size_bytes()));
-  // Any later corruption cannot have affected recovery, so it is repaired in place.
+  // Corruption that appears in this segment from now on cannot have affected the recovered producer state, so it can be
+  // repaired in place instead of by truncation.
   state_.unverified_replay_end = std::min(state_.unverified_replay_end, last->base_offset());
   co_return log_result<>{};
 }
@@ -80,7 +82,8 @@ task<log_result<>> Log::ensure_verified(SegmentPtr segment, uint32_t begin, uint
   const auto held = co_await checking_.lock();
   if (segment->trust().is_checked(begin, end)) co_return log_result<>{};
   const uint32_t unverified_begin = std::max(segment->trust().verified_end(begin), begin);
-  // Only the checksum over all batch headers can detect a wrong offset between gaps, or a replaced file.
+  // If the segment has offset gaps or its file was replaced, a wrong base offset can look plausible. Only the checksum
+  // over all batch headers detects that, which requires verifying the whole segment.
   const SegmentLayout& layout = segment->layout();
   bool is_valid =
       (layout.is_dense && !segment->was_replaced()) || layout.header_crc == 0 || segment->trust().is_fully_scanned();
@@ -96,8 +99,9 @@ task<log_result<bool>> Log::verify_range(SegmentPtr segment, uint32_t begin, uin
   const uint64_t truncations = truncations_;
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size = segment->size_bytes();
-  const LeaderEpochs epochs = state_.epochs;  // the check may run off the shard
-  // Assume that a segment of unknown layout is dense. If it is not, the full verification decides.
+  const LeaderEpochs epochs = state_.epochs;  // copied because verification may run on another thread
+  // Assume that a segment of unknown layout is dense (has no offset gaps). If that is wrong, this check fails and the
+  // caller verifies the whole segment.
   const SegmentLayout& layout = segment->layout();
   const bool is_strict = layout.is_dense || (layout.header_crc == 0 && !segment->trust().is_fully_scanned());
   BatchCheck check({.begin = begin,
@@ -137,8 +141,9 @@ task<log_result<bool>> Log::verify_range(SegmentPtr segment, uint32_t begin, uin
 task<log_result<std::optional<BatchLocation>>> Log::find_for_reader(SegmentPtr segment, Offset offset) {
   auto found = co_await segment->find_strict(offset);
   if (MOLDAU_MUTANT("served-without-check")) co_return found;
-  if (found && *found) MOLDAU_CO_CHECK(co_await segment->log_file());            // review_trust() needs an open file
-  if (!mutex_.is_locked() || segment.get() != &active()) review_trust(segment);  // otherwise the log itself is writing
+  if (found && *found) MOLDAU_CO_CHECK(co_await segment->log_file());  // reverify_if_needed() needs an open file
+  // Skip the active segment during a mutation, because our own write could be mistaken for an external modification.
+  if (!mutex_.is_locked() || segment.get() != &active()) review_trust(segment);
   if (found && *found) {
     const uint32_t begin = (*found)->scan_start;
     const uint32_t end = (*found)->position + (*found)->size_bytes;
@@ -146,8 +151,8 @@ task<log_result<std::optional<BatchLocation>>> Log::find_for_reader(SegmentPtr s
     MOLDAU_CO_CHECK(co_await ensure_verified(segment, begin, end));
     co_return co_await segment->find_strict(offset);
   }
-  // Either a bad index or a disk error derailed the lookup, or the offset is missing from the segment that should
-  // contain it: it was compacted away, or the file lost its tail.
+  // Either the lookup failed because of a corrupt index or a disk error, or the offset is missing from the segment that
+  // should contain it. A missing offset was either compacted away or lost with the tail of the file.
   const bool is_unreadable = !found && found.error().io_error_number == EIO;
   const bool has_lookup_failed = is_unreadable || (!found && found.error().code == ErrorCode::corrupt_message &&
                                                    segment->trust().corrupt_range_at(offset) == nullptr);
@@ -188,15 +193,17 @@ void Log::apply_verification_result(SegmentPtr segment, const SegmentVerificatio
   trust.record_full_scan(found.size_bytes, found.corrupt_ranges);
   has_corruption_ = !found.corrupt_ranges.empty() || (has_corruption_ && !quarantined().empty());
   const std::string file = segment->path(FileKind::log);
-  // Adopt the layout of a segment written by Apache Kafka, so that it is checked like Moldau's own from now on.
+  // A segment written by Apache Kafka has no recorded layout. Store the layout just computed, so that from now on the
+  // segment is checked like those written by Moldau.
   if (found.corrupt_ranges.empty() && found.size_bytes == segment->size_bytes() && segment->layout().header_crc == 0)
     segment->layout() = found.layout;
-  // Remember the lost tail, because the index that revealed it may be rebuilt.
+  // The file has lost its tail. Remember the expected end offset, because the index that revealed the loss may be
+  // rebuilt.
   if (!found.corrupt_ranges.empty() && found.corrupt_ranges.back().begin == found.size_bytes)
     segment->layout().end_offset = std::max(segment->layout().end_offset, found.corrupt_ranges.back().end_offset);
   for (const CorruptRange& range : found.corrupt_ranges)
     if (range.first_offset < state_.unverified_replay_end && range.end_offset > state_.unverified_replay_start)
-      record_corruption({.from = range.first_offset}, "its producer state was loaded from corrupt batches");
+      record_corruption({.from = range.first_offset}, "the producer state was loaded from corrupt batches");
   for (const CorruptRange& range : found.corrupt_ranges)
     if (std::ranges::find(previous_ranges, range) == previous_ranges.end())
       log_error("{}-{}: offsets {} to {} are quarantined: {} bytes at position {} of {} are corrupt ({})", topic(),
@@ -204,8 +211,9 @@ void Log::apply_verification_result(SegmentPtr segment, const SegmentVerificatio
                 range.reason);
   for (const CorruptRange& range : previous_ranges)
     if (std::ranges::find(found.corrupt_ranges, range) == found.corrupt_ranges.end())
-      log_warning("{}-{}: offsets {} to {} at position {} of {} are no longer quarantined: the bytes changed", topic(),
-                  partition(), range.first_offset, range.end_offset - 1, range.begin, file);
+      log_warning(
+          "{}-{}: offsets {} to {} at position {} of {} are no longer quarantined: the file contents have changed",
+          topic(), partition(), range.first_offset, range.end_offset - 1, range.begin, file);
   // The file positions of the high watermark and first unstable offset may have been derived from corrupt bytes.
   if (previous_ranges != found.corrupt_ranges) invalidate_positions_in({segment});
 }

@@ -133,13 +133,13 @@ TEST(LogCorruption, bit_flip_is_never_served_and_quarantines_only_its_batch) {
     const Offset base = old.bases[seed % 2];
     Bytes& bytes = old.file(base, FileKind::log);
     size_t byte = random() % bytes.size();
-    if (seed % 3 == 0) {  // in a batch header
+    if (seed % 3 == 0) {  // corrupt a batch header
       auto batch = std::next(old.written.lower_bound(base), static_cast<ptrdiff_t>(random() % 12));
       byte = 0;
       for (auto at = old.written.lower_bound(base); at != batch; ++at) byte += at->second.size();
       byte += random() % protocol::record_batch_header_bytes;
     }
-    if (is_in_leader_epoch(old, base, byte)) continue;  // no checksum covers it
+    if (is_in_leader_epoch(old, base, byte)) continue;  // the batch CRC does not cover the leader epoch
     const int bit = static_cast<int>(random() % 8);
     bytes[byte] ^= std::byte{1} << bit;
     SCOPED_TRACE(fmt::format("seed {}: bit {} of byte {} of segment {}", seed, bit, byte, base));
@@ -224,7 +224,7 @@ TEST(LogCorruption, truncated_file_loses_only_its_tail) {
     OldLog old(seed % 5);
     Bytes& bytes = old.file(old.bases[1], FileKind::log);
     size_t size = 1 + random() % (bytes.size() - 1);
-    if (seed % 2 == 0) {  // at a batch boundary
+    if (seed % 2 == 0) {  // truncate at a batch boundary
       size = 0;
       auto batch = old.written.find(old.bases[1]);
       for (uint64_t i = 0; i < 1 + random() % 11; ++i, ++batch) size += batch->second.size();
@@ -297,7 +297,7 @@ TEST(LogCorruption, legacy_messages_are_verified) {
       }
       const LegacyMessage inner[] = {{.offset = 4, .timestamp_ms = 1004}, {.offset = 5, .timestamp_ms = 1005}};
       add(log, encode_compressed(protocol::Codec::gzip, magic, inner));
-      log[ends[1] + 30] ^= std::byte{1};  // in the third message
+      log[ends[1] + 30] ^= std::byte{1};  // corrupt the third message
       return log;
     }());
     world.reopen(true, Offset(6), Offset(0), Offset(6));
@@ -312,7 +312,7 @@ TEST(LogCorruption, legacy_messages_are_verified) {
   }
 }
 
-TEST(LogCorruption, own_appends_need_no_verification) {
+TEST(LogCorruption, newly_appended_batches_are_already_verified) {
   OldLog old(4);
   old.reopen();
   ASSERT_TRUE(append(old.world, batch_of(3)));

@@ -6,7 +6,7 @@
 namespace moldau::storage::test {
 namespace {
 
-// Segments of one batch each.
+// Writes `count` segments of one batch each.
 void write_segments(LogWorld& world, int count) {
   for (int i = 0; i < count; ++i) {
     ASSERT_TRUE(append(world, batch_of(1)));
@@ -33,14 +33,14 @@ TEST(Descriptors, inactive_segment_holds_one_descriptor) {
 
 TEST(Descriptors, idle_files_are_closed_on_descriptor_exhaustion) {
   LogWorld world;
-  world.environment.disk.descriptors = 8;  // a limit that the cache is unaware of
+  world.environment.disk.descriptors = 8;  // a descriptor limit below the capacity of the open file cache
   world.open();
   write_segments(world, 30);
   EXPECT_EQ(readable_records(world), 30);
   EXPECT_FALSE(world.health->is_offline());
 }
 
-TEST(Descriptors, exhaustion_fails_the_append_but_not_the_directory) {
+TEST(Descriptors, descriptor_exhaustion_fails_append_but_keeps_log_directory_online) {
   LogWorld world;
   world.open();
   write_segments(world, 3);
@@ -62,7 +62,8 @@ TEST(Descriptors, exhaustion_fails_the_append_but_not_the_directory) {
   EXPECT_EQ(readable_records(world), 4);
 }
 
-// Rolling replaces the empty active segment with a new segment of the same name, which cannot be created.
+// Rolling replaces the empty active segment with a new segment of the same name. Creating the new segment fails for
+// lack of file descriptors.
 TEST(Descriptors, failed_roll_of_an_empty_segment_changes_nothing) {
   LogWorld world;
   world.open();

@@ -1,5 +1,5 @@
-// Makes writes durable. Flushes advance the recovery point; commits (group_commit.h) advance only the durable end
-// offset.
+// Makes writes durable. A flush syncs records, indexes and producer snapshots, and advances the recovery point. A group
+// commit (group_commit.h) syncs only records, and advances only the durable end offset.
 #include <algorithm>
 #include <cerrno>
 
@@ -49,13 +49,13 @@ task<log_result<>> Log::sync_directory() {
   co_return log_result<>{};
 }
 
-// The files stay valid without the mutex: only truncation changes data below `offset`, and it lowers the recovery point
-// itself.
+// The caller may sync the returned files without holding the mutex: only truncation changes data below `offset`, and
+// truncation lowers the recovery point itself.
 task<log_result<Log::UnsyncedFiles>> Log::unsynced_files(Offset from, Offset offset) {
   const Locked held(*this, co_await mutex_.lock());
   if (is_closed_) co_return UnsyncedFiles{};
-  // Unlike a flush, a commit can ignore removals: the records after them are in a new file, which forces a directory
-  // sync.
+  // A flush must also make segment deletions durable by syncing the directory. A group commit can ignore deletions,
+  // because the records after a deleted segment are in a new file, which forces a directory sync anyway.
   UnsyncedFiles unsynced{.has_new_files = state_.durability.has_removals_after(from),
                          .active_base = active().base_offset()};
   for (const SegmentPtr& segment : segments_between(from, offset)) {
@@ -77,13 +77,13 @@ task<log_result<Log::UnsyncedFiles>> Log::unsynced_files(Offset from, Offset off
 task<log_result<>> Log::flush_below(Offset offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   const auto flush_lock = co_await flushing_.lock();
-  // The previous flush may have failed. The kernel then marks its pages clean, so another fsync would succeed without
-  // writing them.
+  // The previous flush may have failed while we waited for the lock. After a failed fsync the kernel marks the dirty
+  // pages clean, so another fsync would succeed without writing them.
   bool has_failed = is_offline();
   if (MOLDAU_MUTANT("fsync-again-after-failure")) has_failed = false;
   if (has_failed) co_return fail(state_.options.health->offline_error());
-  // The log may have been truncated during the wait. This flush does not cover records that replace the truncated
-  // records.
+  // The log may have been truncated while we waited for the lock. This flush does not cover records that replace the
+  // truncated records.
   offset = std::min(offset, end_.offset);
   const uint64_t truncations = truncations_;
   const Offset from = recovery_point();

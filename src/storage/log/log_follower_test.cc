@@ -27,8 +27,8 @@ Bytes abort_of(int64_t offset, int64_t producer) {
   return builder.finish();
 }
 
-// Readers use the last stable offset in a transaction index entry to stop scanning, so it must not exceed the offset
-// after the entry's marker.
+// Readers use the last stable offset in a transaction index entry to decide when to stop scanning the index, so that
+// offset must not exceed the offset after the entry's abort marker.
 TEST(LogFollower, indexes_multiple_aborted_transactions_in_one_append) {
   LogWorld world;
   world.config.index_interval_bytes = 1;

@@ -15,10 +15,11 @@ Bytes first_batch_of(int64_t producer_id) {
   return builder.finish();
 }
 
-constexpr int producers = 300;  // their snapshot exceeds the space freed by trimming indexes on roll
+// Enough that the producer snapshot exceeds the disk space freed by trimming the indexes on roll.
+constexpr int producers = 300;
 
-// Writes a segment with many producers. The disk is full when it rolls, so there is no producer snapshot when retention
-// deletes it.
+// Writes a segment with many producers. The disk is full when the segment rolls, so no producer snapshot exists when
+// retention deletes the segment.
 task<void> fill_and_delete(Disk& disk, Log& log) {
   for (int i = 0; i < producers; ++i) {
     Bytes batch = first_batch_of(i);
@@ -67,7 +68,8 @@ TEST(LogFullDisk, full_truncation_works_without_space_for_a_new_file) {
     Bytes batch = first_batch_of(1);
     EXPECT_TRUE(co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)}));
     disk.capacity_bytes = 0;
-    (void)co_await log.truncate_fully_and_start_at(Offset(100));  // the leader epoch checkpoint is written later
+    // Ignore the failure to write the leader epoch checkpoint; the next append retries the write.
+    (void)co_await log.truncate_fully_and_start_at(Offset(100));
     EXPECT_FALSE(log.is_offline());
     disk.capacity_bytes = UINT64_MAX;
     batch = first_batch_of(2);

@@ -1,10 +1,10 @@
-// Reloads a producer's earlier batch metadata from the log. Apache Kafka's snapshot format stores only the last batch,
-// but a client can have five in flight when the node stops, and it retries all that were not acknowledged. Those
-// already in the log must be detected as duplicates. Otherwise they fail with OUT_OF_ORDER_SEQUENCE_NUMBER, which is
-// fatal to the producer.
+// Reloads a producer's earlier batch metadata from the log. Apache Kafka's producer snapshot format stores only each
+// producer's last batch, but a client can have five batches in flight when the node stops, and retries every
+// unacknowledged batch. Retries of batches that are already in the log must be detected as duplicates. Otherwise they
+// fail with OUT_OF_ORDER_SEQUENCE_NUMBER, which is fatal to the producer.
 //
-// The log is therefore searched the first time a producer sends a sequence that neither matches nor follows its cached
-// batches.
+// The log is searched for a producer's earlier batches the first time the producer sends a sequence number that neither
+// matches nor follows its cached batches.
 #include <algorithm>
 #include <ranges>
 
@@ -17,7 +17,8 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-// Bounds the search, which blocks appends. In-flight batches are sent in quick succession, so they are close together.
+// Limits the log scan, because it blocks appends. In-flight batches are sent in quick succession, so they are close
+// together in the log.
 static constexpr uint64_t max_reload_scan_bytes = 64 << 20;
 
 // Returns the producer's batches in positions [begin, end) that precede those in `entry`, oldest first.
@@ -39,7 +40,8 @@ static task<log_result<std::vector<BatchMetadata>>> batches_between(SegmentPtr s
   co_return found;
 }
 
-// Returns false if the entry is full, or if `batch` does not directly precede its first batch.
+// Prepends `batch` to the entry's cached batches if its sequence numbers directly precede theirs. Returns true if the
+// batch was added and the entry has room for more.
 static bool prepend_batch(ProducerEntry& entry, const BatchMetadata& batch) {
   if (entry.batch_count == ProducerEntry::max_cached_batches) return false;
   if (increment_sequence(batch.last_sequence, 1) != entry.batches[0].first_sequence()) return false;
@@ -84,7 +86,8 @@ task<log_result<>> Log::reload_producer_batches(const Held&, ProducerId id) {
     if (!needs_more) break;
   }
   entry.is_reloaded = true;
-  if (state_.producers.find(id) != nullptr) state_.producers.load(id, entry);  // it may have expired by now
+  // The producer may have expired during the scan.
+  if (state_.producers.find(id) != nullptr) state_.producers.load(id, entry);
   co_return log_result<>{};
 }
 

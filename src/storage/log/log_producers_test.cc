@@ -108,8 +108,8 @@ TEST(LogProducers, detects_duplicate_regardless_of_record_age) {
   EXPECT_EQ(world.log->producers().find(producer), nullptr) << "a restart must not restore an expired producer";
 }
 
-// The latest snapshot is past the log end offset, which a process crash cannot cause. Full recovery starts from an
-// earlier one.
+// The latest producer snapshot is past the log end offset, which a process crash cannot cause. Full recovery must start
+// from an earlier snapshot.
 TEST(LogProducers, snapshot_past_log_end_offset_falls_back_to_earlier_snapshot) {
   LogWorld world;
   world.open();
@@ -169,8 +169,8 @@ TEST(LogProducers, sequence_reset_within_epoch_discards_earlier_batches) {
   EXPECT_FALSE(next->is_duplicate) << "mistaken for a duplicate of an older batch and dropped";
 }
 
-// The snapshot shows an open transaction, but its records were deleted and its marker was compacted away before the
-// crash.
+// The producer snapshot shows an open transaction, but the transaction's records were deleted and its marker was
+// compacted away before the crash.
 TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_offset) {
   LogWorld world;
   world.config.is_compacted = true;
@@ -197,8 +197,8 @@ TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_
   EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a completed transaction blocks the last stable offset";
 }
 
-// Afterwards, no record reaches the log end offset or the log start offset. Startup must not mistake this for lost
-// flushed data.
+// After a truncation in the middle of a batch, the last record is below both the log end offset and the log start
+// offset. Startup must not mistake this for a loss of flushed data.
 TEST(LogProducers, mid_batch_truncation_is_not_corruption) {
   for (const bool is_clean : {true, false}) {
     LogWorld world;

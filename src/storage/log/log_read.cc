@@ -52,7 +52,8 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
     if (swaps_ != swaps) continue;
     if (!read) co_return fail(std::move(read.error()));
     if (*read) co_return std::move(**read);
-    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();  // let the file change finish
+    // Let the concurrent segment change finish.
+    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
   }
 }
 
@@ -61,8 +62,8 @@ std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation
   const Offset limit = reader_limit(isolation).offset;
   if (from >= limit) return Bytes();
   if (tail_ == TailCache::Handle::none || has_corruption_) return std::nullopt;
-  // The tail is in the active segment, and so are the markers of its transactions. The cache cannot list aborted
-  // transactions, so use the file if there may be any.
+  // Cached batches are in the active segment, and so are the markers of their transactions. The tail cache cannot list
+  // aborted transactions, so read from the file if the active segment may contain any.
   if (isolation == ReadIsolation::committed && active().transactions().may_have_entries() &&
       !MOLDAU_MUTANT("tail-shows-aborted-records"))
     return std::nullopt;
@@ -119,7 +120,7 @@ log_result<std::optional<ReadInfo>> Log::read_failed(const SegmentPtr& segment, 
     return fail(Error(ErrorCode::offset_out_of_range,
                       fmt::format("offset {} of {}-{} was deleted during the read; the log start offset is {}",
                                   request.from, topic(), partition(), state_.log_start)));
-  ReadInfo empty_read = info;  // the segment was replaced; the next read finds the new one
+  ReadInfo empty_read = info;  // the segment was replaced; the next read finds its replacement
   empty_read.file = nullptr;
   empty_read.size_bytes = 0;
   return empty_read;
@@ -147,8 +148,8 @@ task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchLocation batch, u
   MOLDAU_CO_TRY(info.file, co_await segment->log_file());
   if (request.isolation != ReadIsolation::committed) co_return true;
   MOLDAU_CO_CHECK(co_await collect_aborted(request.from, segment, info));
-  // A transaction index that was just renamed looks nonexistent, which would expose aborted records. Retry in that
-  // case.
+  // If the segment was deleted concurrently, its renamed transaction index looked empty, which would expose aborted
+  // records. Retry the read in that case.
   co_return !is_removed(segment) || MOLDAU_MUTANT("retention-shows-aborted-records");
 }
 

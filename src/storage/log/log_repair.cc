@@ -33,7 +33,7 @@ bool is_abort_marker(ByteView batch, const RecordBatchHeader& header) {
 struct RepairRange {
   Offset begin;
   Offset end;
-  bool may_have_gaps = false;  // gaps left by compaction
+  bool may_have_gaps = false;  // whether offset gaps left by compaction are acceptable
 };
 
 // Writes the replacement segment.
@@ -95,7 +95,8 @@ class SegmentRewriter {
     co_return true;
   }
 
-  // Builds the transaction index from those of the replaced segments and from the fetched abort markers.
+  // Builds the new segment's transaction index from the indexes of the replaced segments and from the fetched abort
+  // markers.
   task<log_result<>> finish(const std::vector<SegmentPtr>& replaced) {
     std::vector<AbortedTransaction> aborted;
     for (const SegmentPtr& segment : replaced) {
@@ -132,7 +133,8 @@ class SegmentRewriter {
       for (const AbortedRange& range : aborted)
         if (range.producer_id == header.producer_id && range.first_offset < header.base_offset)
           transaction_start = std::max(transaction_start.value_or(range.first_offset), range.first_offset);
-      // The last stable offset only lets an index scan stop early. Too low a value is slower but still correct.
+      // The true last stable offset is unknown, so use the transaction's first offset. The field only lets a
+      // transaction index scan stop early, so a value that is too low is slower but still correct.
       if (transaction_start)
         copied_aborted_.push_back({header.producer_id, *transaction_start, header.base_offset, *transaction_start});
     }
@@ -170,7 +172,7 @@ class SegmentRewriter {
   Log& log_;
   const RepairOptions& options_;
   Segment& output_;
-  Bytes bytes_;  // not written yet
+  Bytes bytes_;  // batches not yet written to the output segment
   std::vector<RecordBatchHeader> headers_;
   Offset next_;  // the offset after the last batch added
   LeaderEpoch epoch_ = no_leader_epoch;
@@ -231,7 +233,8 @@ class Repair {
       intact_from = range.end;
       const Offset begin = std::max(range.first_offset, log_.log_start_offset());
       MOLDAU_CO_TRY(const bool is_complete, co_await rewriter.copy_from_replica({begin, range.end_offset}));
-      // The log used to be compacted, so fall back to replacing all closed segments.
+      // Unless the repair was stopped, the source replica has an offset gap here, which means that the log used to be
+      // compacted. Fall back to replacing all closed segments.
       if (!is_complete) outcome_.was_replaced = !options_.should_stop || !options_.should_stop();
       if (!is_complete) co_return false;
     }

@@ -1,12 +1,12 @@
 // Repairs a corrupt log with records from another replica.
 //
-// A corrupt segment is rewritten to a new file: intact batches are copied locally, and corrupt ones are fetched from
+// A corrupt segment is rewritten to a new file: intact batches are copied locally, and corrupt batches are fetched from
 // the other replica. The new segment is then swapped in like compaction output. No intact byte is overwritten, and a
-// crash leaves either the old segment or the new one.
+// crash leaves either the old or the new segment.
 //
-// Replicas are compacted independently. If one has dropped a tombstone while the other still has the old value, mixing
-// their records could resurrect a deleted key. For a compacted log, everything below the active segment is therefore
-// fetched from the other replica into a single segment.
+// Replicas are compacted independently. If one replica has dropped a tombstone while the other still has the old value,
+// mixing their records could resurrect a deleted key. For a compacted log, everything below the active segment is
+// therefore fetched from the other replica into a single segment.
 //
 // Runs on the log's shard. The log must not be compacted concurrently. See docs/internals/scrubbing.md.
 #pragma once
@@ -19,7 +19,7 @@ namespace moldau::storage {
 
 // Records fetched from another replica, starting at a given offset.
 struct ReplicaRecords {
-  Bytes batches;                      // the first contains or follows the offset; the last may be partial
+  Bytes batches;  // The first batch contains or follows the requested offset. The last batch may be partial.
   std::vector<AbortedRange> aborted;  // aborted transactions in `batches`
   Offset end;                         // exclusive fetch limit; later records may be uncommitted
 };
@@ -31,12 +31,12 @@ struct RepairOptions {
 
 struct RepairOutcome {
   std::vector<QuarantinedRange> repaired;
-  uint64_t bytes_copied = 0;  // from the other replica
+  uint64_t bytes_copied = 0;  // bytes fetched from the other replica
   bool was_replaced = false;  // all closed segments were replaced, as for compacted logs
 };
 
-// Repairs the ranges in Log::quarantined(). A range is missing from the result if the log changed concurrently or the
-// repair was stopped. After an error, the log is either unchanged or partially repaired.
+// Repairs the corrupt ranges listed by Log::quarantined_ranges(). A range is missing from the result if the log changed
+// concurrently or the repair was stopped. After an error, the log is either unchanged or partially repaired.
 runtime::task<log_result<RepairOutcome>> repair_log(Log& log, const RepairOptions& options);
 
 }  // namespace moldau::storage

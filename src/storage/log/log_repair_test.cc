@@ -112,11 +112,11 @@ TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
     SCOPED_TRACE(fmt::format("seed {}, segment {}", seed, base));
     fixture.corrupt([&] {
       Bytes& bytes = fixture.file(base);
-      // The end of the last segment is read when the log is opened.
+      // Leave the end of the last segment intact, because it is read when the log is opened.
       const size_t size = base == fixture.bases.back() ? bytes.size() / 2 : bytes.size();
       for (uint64_t i = 0; i < 1 + seed % 3; ++i) {
         const size_t at = random() % size;
-        if (fixture.is_in_leader_epoch(base, at)) continue;  // no checksum covers it
+        if (fixture.is_in_leader_epoch(base, at)) continue;  // the batch CRC does not cover the leader epoch
         if (i == 0 && seed % 5 == 0 && base != fixture.bases.back())
           bytes.resize(at);
         else if (at < bytes.size())
@@ -180,7 +180,8 @@ Bytes keyed(std::string_view key, std::optional<std::string_view> value) {
   return builder.finish();
 }
 
-// This replica still has an old value of `a`, and its tombstone is corrupt. The other replica has dropped both.
+// This replica still has an old value of key `a`, and the key's tombstone is corrupt. The other replica has compacted
+// both records away.
 TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
   for (const bool was_formerly_compacted : {false, true}) {
     const QuietLog quiet;
@@ -210,7 +211,8 @@ TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
   }
 }
 
-// This replica has dropped an old value of `a` and its tombstone; the other one still has both.
+// This replica has compacted away an old value of key `a` and the key's tombstone. The other replica still has both
+// records.
 TEST(LogRepair, fetches_tombstone_together_with_deleted_value) {
   const QuietLog quiet;
   LogWorld world;

@@ -53,8 +53,8 @@ task<log_result<>> Log::remove_deleted_files(int64_t now_ms) {
 }
 
 // Deletes the `count` oldest segments, rolling first if that would leave none. A producer snapshot is flushed
-// beforehand. If the disk is too full for that, the files are removed without waiting for file.delete.delay.ms, and the
-// snapshot is written immediately afterwards.
+// beforehand. If the disk is too full to write the snapshot, the segment files are removed without waiting for
+// file.delete.delay.ms, and the snapshot is written immediately afterwards.
 task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
   if (count == 0) co_return 0;
   if (count == state_.segments.size()) MOLDAU_CO_CHECK(co_await roll(held, end_.offset));
@@ -137,8 +137,8 @@ task<log_result<int>> Log::delete_below_log_start(const Held& held) {
 task<log_result<int>> Log::delete_by_size(const Held& held) {
   auto excess = static_cast<int64_t>(size_bytes()) - config().retention_bytes;
   if (excess < 0) co_return 0;
-  // Unlike Apache Kafka, exclude uncommitted bytes. They may still be truncated, so they must not displace committed
-  // records.
+  // Unlike Apache Kafka, do not count uncommitted records toward retention.bytes. They may still be truncated, so they
+  // must not cause committed records to be deleted.
   if (const Offset committed = high_watermark_.offset;
       committed < end_.offset && !MOLDAU_MUTANT("retention-counts-uncommitted-bytes")) {
     for (const SegmentPtr& segment : segments_between(committed, end_.offset)) {

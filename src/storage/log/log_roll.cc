@@ -44,8 +44,8 @@ task<log_result<>> Log::roll(const Held& held, Offset min_base_offset) {
 task<log_result<>> Log::begin_segment(const Held&, Offset base) {
   MOLDAU_ASSERT(base > active().base_offset());
   MOLDAU_CO_CHECK(co_await active().finish());
-  // If everything before `base` is already flushed, the background flush is a no-op, so sync the index entries that
-  // finish() just wrote here.
+  // If everything before `base` is already flushed, the background flush after the roll is a no-op. The index entries
+  // that finish() just wrote must then be synced here.
   bool is_flushed = state_.durability.recovery_point() >= base;
   if (MOLDAU_MUTANT("rolled-index-unsynced")) is_flushed = false;
   if (is_flushed) {
@@ -64,7 +64,8 @@ task<log_result<>> Log::begin_segment(const Held&, Offset base) {
 
 // An empty segment is rolled on explicit request, or when the index is too small for even one entry.
 task<log_result<>> Log::replace_empty_segment(const Held&) {
-  // This corruption went undetected because a clean shutdown skips recovery. Apache Kafka also fails the roll.
+  // A nonempty file without valid records is corrupt. That can go undetected at startup, because recovery is skipped
+  // after a clean shutdown. Apache Kafka also fails the roll.
   if (active().size_bytes() != 0)
     co_return fail(Error(ErrorCode::corrupt_message, fmt::format("cannot roll {}: it has {} bytes but no records",
                                                                  active().path(FileKind::log), active().size_bytes())));

@@ -1,8 +1,8 @@
 // LogState holds the persistent parts of a log: segments, leader epochs, producer state and flush progress.
 //
-// LogLoader builds it from a partition directory. It is then owned by the Log, which adds runtime state (high
-// watermark, readers, background work). Used only on the log's shard. Functions that take a Held modify files or the
-// segment map, and require the log's mutex.
+// LogLoader builds the LogState from a partition directory. The Log then owns it and adds runtime state (high
+// watermark, readers, background work). Used only on the log's shard. Functions that take a LockGuard modify files or
+// the segment map, and require the log's mutex.
 #pragma once
 
 #include <string>
@@ -55,32 +55,34 @@ struct LogState {
   // log start offset.
   runtime::task<log_result<>> write_epochs_if_possible(const Held& held);
 
-  // The manifest must be removed before a segment is deleted, replaced or truncated, and rewritten afterwards. It can
-  // be missing or incomplete but never wrong, so it needs no flush.
+  // The manifest (`moldau.manifest`, which lists the segments and their sizes) must be removed before a segment is
+  // deleted, replaced or truncated, and rewritten afterwards. After a crash, the manifest can then be missing or
+  // incomplete but never wrong, so it is flushed only for compacted logs.
   runtime::task<log_result<>> remove_manifest(const Held& held);
   runtime::task<> write_manifest(const Held& held);
   // Whether the manifest lacks aborted transactions that recovery after a process crash would not rediscover.
   [[nodiscard]] bool has_unlisted_aborts() const { return active().summary().aborted != listed_aborted; }
-  // `moldau.end` is trusted only after a process crash, so it needs no flush. A failed write leaves an earlier offset
-  // in it. It must be removed before the log is truncated.
+  // `moldau.end` stores the log end offset. The file is trusted only after a process crash without a reboot, so it
+  // needs no flush. A failed write merely leaves an earlier offset in the file. The file must be removed before the log
+  // is truncated, or the truncation would look like data loss.
   runtime::task<> write_end_file(const Held& held, Offset end);
   runtime::task<log_result<>> remove_end_file(const Held& held);
   // Returns the CRC of the leader epoch entries that start below `end`.
   [[nodiscard]] uint32_t epochs_crc(Offset end) const;
 
-  // Records corruption, and logs `reason` unless it repeats the previous one.
+  // Records corruption, and logs `reason` unless it is the same as the previous reason.
   void record_corruption(LogCorruption found, std::string reason);
 
   LogOptions options;
   SegmentMap segments;  // never empty once loaded
   LeaderEpochs epochs;
-  bool epochs_changed = false;  // since the checkpoint was last written
+  bool epochs_changed = false;  // `epochs` has changed since leader-epoch-checkpoint was last written
   ProducerHistory producers;
   Durability durability;
   Offset log_start{0};
   LogCorruption corruption;
   std::string corruption_reason;
-  AbortedDigest listed_aborted;  // the manifest's digest for the active segment
+  AbortedDigest listed_aborted;  // digest of the active segment's aborted transactions, as in the manifest
   std::optional<CachedFile> end_file_handle;
   // The offset range whose batch headers were applied to the producer state without CRC verification after a process
   // crash.

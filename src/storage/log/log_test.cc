@@ -216,7 +216,7 @@ TEST(Log, segment_without_valid_records_fails_roll_and_is_not_deleted) {
 TEST(Log, retention_by_size_keeps_at_least_retention_bytes) {
   LogWorld world;
   const auto batch_bytes = static_cast<int64_t>(batch_of(1).size());
-  world.config.segment_bytes = 100;  // one batch
+  world.config.segment_bytes = 100;  // one batch per segment
   world.config.retention_bytes = 2 * batch_bytes + 1;
   world.open();
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(append(world, batch_of(1)));
@@ -227,7 +227,7 @@ TEST(Log, retention_by_size_keeps_at_least_retention_bytes) {
 
 TEST(Log, retention_by_size_counts_only_committed_records) {
   LogWorld world;
-  world.config.segment_bytes = 100;  // one batch
+  world.config.segment_bytes = 100;  // one batch per segment
   world.config.retention_bytes = 2 * static_cast<int64_t>(batch_of(1).size());
   world.open();
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(append(world, batch_of(1)));
@@ -245,7 +245,7 @@ TEST(Log, retention_keeps_pending_scheduled_records) {
   world.open();
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(world, batch_of(1, 1'750'000'000'000)));
   world.log->update_high_watermark(world.log->log_end_offset());
-  EXPECT_EQ(*now(world.log->delete_old_segments()), 0) << "no offsets have been released yet";
+  EXPECT_EQ(*now(world.log->delete_old_segments()), 0) << "retention has not been allowed to delete any offsets yet";
   world.log->release_before(Offset(2));
   EXPECT_EQ(*now(world.log->delete_old_segments()), 2);
   EXPECT_EQ(world.log->log_start_offset(), Offset(2));

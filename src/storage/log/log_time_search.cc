@@ -84,7 +84,8 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::search_checked(SegmentP
     if (!segment->trust().is_checked(position, chunk_end))
       MOLDAU_CO_CHECK(co_await ensure_verified(segment, position, chunk_end));
     SegmentTrust& trust = segment->trust();
-    // A concurrent read may have marked these bytes unverified while the following ones were being verified.
+    // A concurrent read may have marked the start of this chunk unverified while the rest was being verified. If so,
+    // retry.
     if (!trust.is_checked(position, position + 1) && !is_removed(segment) &&
         !MOLDAU_MUTANT("distrusted-bytes-not-searched")) {
       if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
@@ -119,7 +120,7 @@ task<log_result<std::optional<OffsetLookupResult>>> Log::first_record_since(int6
     auto found = co_await search_segment(segment, timestamp_ms);
     if (!found && is_removed(segment)) continue;
     if (!found) co_return fail(handle_error(std::move(found.error())));
-    // There is no match if all candidate records are below the log start offset.
+    // A segment yields no match if its candidate records are all below the log start offset, so keep searching.
     if (*found) co_return *found;
   }
   co_return std::optional<OffsetLookupResult>{};

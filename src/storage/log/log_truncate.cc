@@ -17,7 +17,8 @@ task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch
   const Locked held(*this, co_await mutex_.lock());
   if (leader_epoch) MOLDAU_CO_CHECK(check_leader_epoch(*leader_epoch));
   auto outcome = co_await truncate_to(held, offset);
-  // If a follower's log end offset stayed past its last record, it would never fetch the offsets in between.
+  // If `offset` was inside a batch or an offset gap, the log end offset is now past the last record. Truncate a
+  // follower further, to the end of that record; otherwise it would never fetch the offsets in between.
   if (const Offset records_end = active().layout().end_offset;
       outcome && *outcome && leader_epoch && records_end < end_.offset && !MOLDAU_MUTANT("truncation-leaves-a-hole"))
     outcome = co_await truncate_to(held, records_end);
@@ -60,7 +61,7 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
   if (!MOLDAU_MUTANT("truncation-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
   log_info("{}: truncation removed {} segments and {} bytes", directory(), removed.size(), truncated_bytes);
   MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
-  // The header of a corrupt batch cannot be trusted.
+  // The last remaining batch may be corrupt, in which case the end offset in its header cannot be trusted.
   const bool is_suspect = records_end > offset || active().trust().corrupt_range_at(offset - 1) != nullptr;
   if (is_suspect && !MOLDAU_MUTANT("truncation-believes-damaged-header")) records_end = offset;
   rewind_offsets(offset, records_end);
@@ -134,12 +135,13 @@ task<log_result<>> Log::truncate_corruption(LeaderEpoch leader_epoch) {
     co_return fail(handle_error(std::move(outcome.error())));
   }
   if (corruption().from >= end_.offset)
-    state_.corruption.from = no_offset;  // unless truncation found earlier corruption
+    // Clear the corruption state, unless the truncation found more corruption at an earlier offset.
+    state_.corruption.from = no_offset;
   co_return log_result<>{};
 }
 
-// Reuses a deleted segment's file when the disk is too full to create even an empty one. The old records must be
-// durably erased before the rename.
+// Reuses a deleted segment's file when the disk is too full to create even an empty file. The old records must be
+// durably erased before the rename, or they could reappear in the new segment after a power loss.
 static task<log_result<>> reuse_segment_file(Segment& deleted, Segment& fresh, runtime::FileSystem& files) {
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await deleted.log_file());
   MOLDAU_CO_CHECK(co_await file->truncate(0));
@@ -154,7 +156,7 @@ task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
   MOLDAU_CO_CHECK(co_await state_.remove_end_file(held));
   std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.begin());
-  // Readers access the segment map without the mutex, so keep one segment in it until the new one is ready.
+  // Readers access the segment map without the mutex, so keep one segment in the map until the new segment is ready.
   const SegmentPtr last = removed.back();
   removed.pop_back();
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, std::move(removed)));

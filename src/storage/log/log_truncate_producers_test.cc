@@ -50,8 +50,9 @@ std::vector<std::string> snapshots_on(const runtime::simulated::Disk& disk) {
   return found;
 }
 
-// Recovery after a power loss would skip a stale snapshot, because it rereads the last segment. That would not hold on
-// a file system that reorders directory updates, or for a reader that trusts the latest snapshot.
+// This test checks the snapshot files directly, because recovery after a power loss rereads the last segment and would
+// skip a stale snapshot. A stale snapshot is still harmful on a file system that reorders directory updates, or to a
+// reader that trusts the latest snapshot.
 TEST(LogTruncateProducers, truncated_snapshots_do_not_reappear_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));

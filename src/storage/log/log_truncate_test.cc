@@ -34,10 +34,9 @@ TEST(LogTruncate, last_stable_offset_does_not_regress_below_high_watermark) {
   EXPECT_EQ(world.log->last_stable_offset(), Offset(3));
 }
 
+// A simulated log with three batches per segment.
 struct SmallSegments : SimulatedLogWorld {
-  explicit SmallSegments(uint64_t seed) : SimulatedLogWorld(seed) {
-    options.config.segment_bytes = 300;
-  }  // three batches
+  explicit SmallSegments(uint64_t seed) : SimulatedLogWorld(seed) { options.config.segment_bytes = 300; }
 };
 
 task<void> write(Log& log, int count, int32_t leader_epoch) {
@@ -68,9 +67,9 @@ std::vector<int32_t> recovered_epochs(SimulatedLogWorld& world, Offset recovery_
   return epochs;
 }
 
-// Flushes eleven records, truncates to offset 4, and appends two records in a new epoch. They have the same size as
-// those they replace, so they line up with the old batches in the file. The node crashes after `steps` simulation
-// steps. `is_done` reports whether the truncation had completed.
+// Flushes eleven records, truncates to offset 4, and appends two records in a new epoch. The new records have the same
+// size as the truncated records, so they line up with the old batches in the file. The node crashes after `steps`
+// simulation steps. Returns the recovered leader epochs; `is_done` reports whether the truncation had completed.
 std::vector<int32_t> epochs_after(uint64_t seed, uint64_t steps, bool is_power_loss, bool& is_done) {
   SmallSegments world(seed);
   bool has_started = false;
@@ -105,12 +104,12 @@ TEST(LogTruncate, truncated_records_do_not_reappear_after_power_loss) {
 }
 
 // DeleteRecords only hides records. A power loss leaves the old log start offset in the checkpoint, so recovery also
-// reads the records below the new one.
+// reads the hidden records.
 TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
     world.run_until_idle([](Log& log) -> task<void> {
-      // When the records are deleted, the second segment's flush is still waiting for the first.
+      // When the records are deleted, the second segment's flush is still queued after the first segment's flush.
       for (int i = 0; i < 2; ++i) {
         co_await write(log, 2, 1);
         EXPECT_TRUE(co_await log.roll());
@@ -125,8 +124,8 @@ TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
   }
 }
 
-// Two segments are deleted before being flushed, and could reappear empty after a power loss. Below the recovery point,
-// that would look like corruption, and later segments would be set aside.
+// Two segments are deleted before being flushed, and could reappear as empty files after a power loss. Empty segments
+// below the recovery point would look like corruption, and recovery would move all later segments to `.damaged` files.
 TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_point) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);

@@ -44,28 +44,31 @@ struct LogOptions {
   // The shutdown was unclean but the machine did not reboot, so all writes are still in the page cache (run_file.h).
   // Only the log tail can be torn, and recovery skips the rest.
   bool crashed_without_reboot = false;
-  // A flush failed in the previous run. The page cache may hold data that never reached the disk, so it is rewritten.
+  // A flush failed before the last shutdown. The page cache may hold data that never reached the disk, so the unflushed
+  // segments are rewritten.
   bool had_failed_flush = false;
-  // Maintains a segment manifest, and validates at startup the data that Kafka's checksums do not cover (seal.h).
+  // Whether the log maintains a manifest (a checksummed list of its segments), and validates at startup the data that
+  // Kafka's checksums do not cover. See seal.h.
   bool keeps_manifest = false;
-  // This log's entry in the directory seal. Null if Apache Kafka may have modified the log since, in which case the
-  // manifest is not trusted.
+  // This log's entry in the log directory's seal (integrity checkpoint). Null if Apache Kafka may have modified the log
+  // after the seal was written, in which case the manifest is not trusted.
   std::optional<LogSeal> seal;
-  bool is_dense = false;                         // the log never has offset gaps, like the metadata log
-  LeaderEpoch leader_epoch{INT32_MAX};           // current leader epoch; no record can exceed it
-  uint64_t replay_limit_bytes = 2 << 20;         // approximate bound on header replay after a process crash
+  bool is_dense = false;                // the log never has offset gaps, like the metadata log
+  LeaderEpoch leader_epoch{INT32_MAX};  // current leader epoch; no record can exceed it
+  // Approximate limit on the bytes read to rebuild producer state after a process crash.
+  uint64_t replay_limit_bytes = 2 << 20;
   const runtime::TrustedClock* clock = nullptr;  // for expiration; null selects the wall clock
 };
 
 // Statistics from loading a log: how much was verified, truncated or corrupt.
 struct LoadReport {
   uint32_t segments = 0;
-  uint32_t segments_recovered = 0;      // read in full because they may be unflushed
+  uint32_t segments_recovered = 0;      // segments reread because they may contain unflushed data
   uint64_t bytes_checked = 0;           // tail bytes verified after a process crash
-  uint32_t segments_rewritten = 0;      // after a failed flush
-  uint64_t bytes_truncated = 0;         // a torn tail above the recovery point
+  uint32_t segments_rewritten = 0;      // segments copied to new files after a failed flush
+  uint64_t bytes_truncated = 0;         // bytes removed from the log as a torn or unreadable tail
   uint32_t segments_dropped = 0;        // whole segments dropped after the torn tail
-  std::vector<std::string> corruption;  // corruption below the recovery point, left in place
+  std::vector<std::string> corruption;  // one message for each instance of corruption found
 };
 
 struct LeaderAppend {
@@ -74,8 +77,8 @@ struct LeaderAppend {
   AppendOrigin origin = AppendOrigin::client;
   uint64_t verification_guard = 0;
   int transaction_version = -1;  // transaction.version of a coordinator's marker; -1 for clients
-  // Set if an earlier batch from this producer may have been rejected. This batch must then not become the producer's
-  // first in the log.
+  // Set if an earlier batch from this producer may have been rejected. If the log has no state for the producer, the
+  // append then fails with out_of_order_sequence_number, so that this batch cannot overtake the earlier batch.
   bool needs_known_producer = false;
   const protocol::RecordsCheck* records_check = nullptr;
 };
@@ -87,7 +90,7 @@ struct AppendInfo {
   int64_t log_append_time_ms = -1;  // set for message.timestamp.type=LogAppendTime and for duplicates
   Offset log_start_offset;
   LeaderEpoch last_leader_epoch = no_leader_epoch;
-  bool is_duplicate = false;  // the batch was already in the log; the offsets are the original ones
+  bool is_duplicate = false;  // the batch was already in the log; the offsets are those of the original append
   uint32_t size_bytes = 0;    // bytes written
 };
 
@@ -107,9 +110,10 @@ struct ReadInfo {
   uint64_t position = 0;
   uint32_t size_bytes = 0;
   bool is_first_batch_incomplete = false;
-  // Base offset of the batch at `position`, which may precede the requested offset. For magic 0 and 1, its last offset.
+  // Base offset of the batch at `position`, which may precede the requested offset. For magic 0 and 1, this is the
+  // batch's last offset instead.
   Offset first_batch_offset = no_offset;
-  std::vector<AbortedRange> aborted;  // for ReadIsolation::committed
+  std::vector<AbortedRange> aborted;  // aborted transactions in the range; only for ReadIsolation::committed
   Offset high_watermark;
   Offset last_stable_offset;
   Offset log_start_offset;

@@ -19,7 +19,8 @@ static task<runtime::io_result<>> write_manifest_excluding(LogState& log, std::s
       summaries.push_back(segment->summary());
   log.listed_aborted = summaries.back().aborted;
   const Bytes text = to_bytes(encode_manifest(summaries));
-  // Only the manifest distinguishes compaction gaps from gaps caused by a power loss, so it must be durable.
+  // In a compacted log, only the manifest distinguishes offset gaps left by compaction from gaps caused by a power
+  // loss, so the manifest must be durable.
   if (log.config().is_compacted && !MOLDAU_MUTANT("manifest-of-compacted-log-unsynced"))
     co_return co_await runtime::write_file_atomically(log.files(), manifest_path(log), text);
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await log.open_file(manifest_path(log), runtime::OpenMode::truncate));
@@ -39,12 +40,13 @@ task<> LogState::write_manifest(const Held& held) {
   const auto written = co_await write_manifest_excluding(*this, {});
   if (written) co_return;
   if (!Error(written.error()).is_transient()) log_warning("{}", written.error().message());
-  (void)co_await remove_manifest(held);  // it is out of date
+  (void)co_await remove_manifest(held);  // the old manifest is out of date
 }
 
 task<log_result<>> remove_from_manifest(LogState& log, const runtime::Mutex::Guard& held,
                                         std::span<const SegmentPtr> segments) {
-  // A log without gaps can be checked without its manifest.
+  // Only a compacted log must keep the rest of its manifest. Other logs have no offset gaps, so they can be checked
+  // without a manifest.
   const bool is_needed =
       log.options.keeps_manifest && log.config().is_compacted && !MOLDAU_MUTANT("swap-removes-manifest");
   if (is_needed && co_await write_manifest_excluding(log, segments)) co_return log_result<>{};

@@ -1,4 +1,5 @@
-// Keeps a log's `moldau.manifest` (seal.h) consistent while its segments change. See docs/internals/corruption.md.
+// Keeps a log's manifest (`moldau.manifest`, a checksummed list of its segments; see seal.h) consistent while the
+// segments change. See docs/internals/corruption.md.
 #pragma once
 
 #include <span>
@@ -12,8 +13,9 @@ namespace moldau::storage {
 [[nodiscard]] runtime::task<log_result<>> remove_from_manifest(LogState& log, const runtime::Mutex::Guard& held,
                                                                std::span<const SegmentPtr> segments);
 
-// Call before writing a producer snapshot. Recovery after a process crash reads no markers below the latest snapshot,
-// so only the manifest can reveal that the transaction index has lost their entries.
+// Updates the manifest's digest of aborted transactions. Call before writing a producer snapshot: recovery after a
+// process crash reads no abort markers below the latest snapshot, so only the manifest can reveal that the transaction
+// index has lost the entries for those markers.
 [[nodiscard]] runtime::task<> record_aborts_in_manifest(LogState& log, const runtime::Mutex::Guard& held);
 
 }  // namespace moldau::storage

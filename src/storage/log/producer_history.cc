@@ -21,11 +21,11 @@ static constexpr uint64_t verify_block_bytes = 64 * 1024;
 
 task<log_result<>> ProducerHistory::write_snapshot(const Held& held, bool sync) {
   const Offset at = end_offset();
-  // Without a snapshot file, last_snapshot_ is the log start offset, which preserves no state for producers whose
-  // records were deleted.
+  // Skip the write if the latest snapshot is up to date. Without any snapshot file, last_snapshot_offset_ is merely the
+  // log start offset, so a snapshot is still needed to preserve producers whose records were deleted.
   if (at <= last_snapshot_ && (!snapshots_.empty() || is_empty())) co_return log_result<>{};
-  // Recovery after a process crash rebuilds the transaction index only from the snapshot offset (log_tail_recovery.cc),
-  // so earlier entries must be written first.
+  // Recovery after a process crash rebuilds the transaction index only from the snapshot offset onward
+  // (log_tail_recovery.cc), so earlier index entries must be written before the snapshot.
   if (!segments_.empty()) {
     Segment& active = *segments_.rbegin()->second;
     if (active.transactions().has_unwritten())
@@ -51,7 +51,7 @@ task<log_result<>> ProducerHistory::write_snapshot(const Held& held, bool sync) 
   co_return log_result<>{};
 }
 
-// A replay reads the header of each batch, in blocks.
+// A replay reads only the header of each batch, which costs at most one block per batch.
 void ProducerHistory::add_replay_cost(const protocol::RecordBatchHeader& batch) {
   replay_cost_since_snapshot_ += std::min<uint64_t>(batch.size_bytes(), replay_block_bytes);
 }
@@ -133,9 +133,9 @@ task<log_result<>> ProducerHistory::copy_from(const Held& held, const ProducerSt
   co_return log_result<>{};
 }
 
-// Compaction never touches an open transaction. If a transaction's last batch is missing, it therefore completed after
-// the snapshot, and its marker may be gone too. Replay would then never complete it, and read_committed consumers would
-// block forever.
+// Closes a transaction that is open in the snapshot but whose last batch is no longer in the log. Compaction never
+// touches an open transaction, so this transaction completed after the snapshot, and its marker may have been compacted
+// away too. Replay would then never complete the transaction, and read_committed consumers would block forever.
 task<log_result<>> ProducerHistory::end_cleaned_transaction(ProducerEntry& entry) {
   if (entry.transaction_first_offset == no_offset || MOLDAU_MUTANT("cleaned-transaction-left-open"))
     co_return log_result<>{};
@@ -143,7 +143,7 @@ task<log_result<>> ProducerHistory::end_cleaned_transaction(ProducerEntry& entry
   std::optional<BatchLocation> last;
   if (segment != nullptr) {
     auto found = co_await segment->find(entry.last_data_offset());
-    // Corruption hides the batch, which does not mean that it was compacted away.
+    // A batch that cannot be found because of corruption may still exist, so leave the transaction open.
     if (!found && found.error().code == protocol::ErrorCode::corrupt_message) co_return log_result<>{};
     if (!found) co_return fail(std::move(found.error()));
     last = *found;
@@ -154,8 +154,9 @@ task<log_result<>> ProducerHistory::end_cleaned_transaction(ProducerEntry& entry
 
 namespace {
 
-// Snapshots and batches store only record timestamps, which can be much older than the append. A segment's modification
-// time is an upper bound on its append times. This class caches it per segment.
+// Estimates when records were appended, for producer expiration. Snapshots and batches store only record timestamps,
+// which can be much older than the append. A segment's modification time is an upper bound on its append times, so this
+// class looks up and caches that time for each segment.
 class AppendTimes {
  public:
   explicit AppendTimes(const SegmentMap& segments) : segments_(segments) {}
@@ -171,7 +172,7 @@ class AppendTimes {
 
  private:
   const SegmentMap& segments_;
-  std::map<Offset, int64_t> cache_;  // by base offset
+  std::map<Offset, int64_t> cache_;  // modification time by segment base offset
 };
 
 }  // namespace
@@ -180,7 +181,7 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
   const int64_t now_ms = options_.expiry_now_ms();
   const SnapshotDigest sealed =
       options_.seal && !std::exchange(has_loaded_, true) ? options_.seal->snapshot : SnapshotDigest{};
-  bool is_replaced = false;  // if one snapshot was replaced, older ones may have been too
+  bool is_replaced = false;  // if one snapshot file was replaced externally, older snapshots may have been too
   while (!snapshots_.empty()) {
     const Offset newest = snapshots_.back();
     const std::string path = snapshot_path(newest);
@@ -193,7 +194,7 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
     } else if (is_replaced || (sealed.offset == newest && sealed.crc != crc32c(*contents) &&
                                !MOLDAU_MUTANT("foreign-snapshot-believed"))) {
       is_replaced = true;
-      problem = "it may have been replaced since it was written";
+      problem = "the file may have been replaced since it was written";
     } else {
       AppendTimes append_times(segments_);
       for (SnapshotProducer producer : *decoded) {
@@ -216,9 +217,9 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
   co_return log_result<>{};
 }
 
-// Loads only those producers whose records are all below the first segment. Their state has not changed since, so a
-// snapshot that is too new for other producers is still correct for them. Such a late snapshot is written when the disk
-// was full (log_retention.cc).
+// Loads only those producers whose records are all below the first segment. No remaining batch changes their state, so
+// a snapshot that is too new for other producers is still correct for them. Such a late snapshot exists if the disk was
+// full when retention deleted segments (log_retention.cc).
 void ProducerHistory::load_producers_below(Offset first, ByteView snapshot) {
   const int64_t now_ms = options_.expiry_now_ms();
   const auto decoded = decode_snapshot(snapshot);
@@ -227,15 +228,15 @@ void ProducerHistory::load_producers_below(Offset first, ByteView snapshot) {
     // A producer without batches got its epoch from a marker, which could be at any offset.
     const bool are_records_deleted = producer.entry.has_batches() && producer.entry.last_data_offset() < first;
     if (!are_records_deleted || is_expired(producer.entry, now_ms)) continue;
-    producer.entry.transaction_first_offset = no_offset;  // none of its records remain to be hidden
+    producer.entry.transaction_first_offset = no_offset;  // all records of the transaction have been deleted
     load(producer.id, producer.entry);
   }
 }
 
 // Resets the state to the latest snapshot between the first segment and `end`.
 task<log_result<>> ProducerHistory::reload(const Held& held, Offset first, Offset end) {
-  // Apache Kafka deletes snapshots up to the log start offset. That loses producers whose records were all deleted, so
-  // a retry of their last batch is appended again.
+  // Keep all snapshots from the first segment's base offset onward. Apache Kafka deletes snapshots up to the log start
+  // offset, which loses producers whose records were all deleted, so a retry of their last batch is appended again.
   const std::vector<Offset> all = snapshots_;
   const auto first_usable = std::ranges::lower_bound(all, first);
   Bytes later_snapshot;
@@ -254,9 +255,9 @@ task<log_result<>> ProducerHistory::reload(const Held& held, Offset first, Offse
   co_return log_result<>{};
 }
 
-// Verifies the segment's batches starting at offset `from`; all must end below `limit`. Replay reads only headers, and
-// a misread header has effects that outlast the batch's repair: a transaction whose start was missed is never indexed
-// as aborted. Fails with corrupt_message.
+// Verifies the segment's batches starting at offset `from`; all must end below `limit`. Fails with corrupt_message.
+// Replay reads only batch headers, and replaying a corrupt header does harm even after the batch is repaired: a
+// transaction whose start was missed is never indexed as aborted.
 static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset limit) {
   const auto corruption_error = [&](const std::string& reason) {
     return fail(
@@ -269,7 +270,7 @@ static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset li
   MOLDAU_CO_TRY(const FilePtr file, co_await segment->log_file());
   const uint32_t size = segment->size_bytes();
   const bool is_dense = segment->layout().is_dense;
-  const LeaderEpochs any_epoch;  // producer state does not depend on leader epochs
+  const LeaderEpochs any_epoch;  // empty, because producer state does not depend on leader epochs
   BatchCheck check({.begin = begin->position,
                     .stop = size,
                     .size = size,

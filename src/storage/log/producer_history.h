@@ -1,8 +1,8 @@
-// ProducerHistory is a log's producer state together with the snapshots that restore it at startup.
+// ProducerStateManager holds a log's producer state together with the snapshots that restore that state at startup.
 //
-// It extends the in-memory ProducerState with the `NNN.snapshot` files in the partition directory, and with log replay
-// for batches that no snapshot covers. Owned by the log and used on its shard. Functions that modify files or state
-// require the log's mutex. See docs/internals/producer-state.md.
+// This class extends the in-memory ProducerState with the `NNN.snapshot` files in the partition directory, and with log
+// replay for batches that no snapshot covers. Owned by the log and used on its shard. Functions that modify files or
+// state require the log's mutex. See docs/internals/producer-state.md.
 #pragma once
 
 #include <string>
@@ -29,7 +29,8 @@ class ProducerHistory : public ProducerState {
   // --- snapshots ---
   // Snapshot offsets in ascending order.
   [[nodiscard]] const std::vector<Offset>& snapshots() const { return snapshots_; }
-  // The most recently written or loaded snapshot, for the seal.
+  // The offset and CRC of the most recently written or loaded snapshot, to be stored in the seal (integrity
+  // checkpoint).
   [[nodiscard]] SnapshotDigest newest_snapshot() const { return newest_snapshot_; }
   // Registers a snapshot file found at startup. Call in ascending offset order.
   void register_snapshot(Offset offset) { snapshots_.push_back(offset); }
@@ -46,16 +47,19 @@ class ProducerHistory : public ProducerState {
   // records are still detected after a power loss.
   runtime::task<log_result<>> persist_before_deletion(const Held& held, Offset first_kept);
 
-  // Call after load_snapshot(). Marks the snapshot as interim unless it is at a segment base offset.
+  // Call after load_snapshot(). Unless the loaded snapshot is at a segment base offset, marks it as interim, so that it
+  // is deleted when the next snapshot is written.
   void mark_snapshot_interim() {
     if (!segments_.contains(last_snapshot_)) interim_snapshot_ = last_snapshot_;
   }
-  // Adds the bytes that replaying this batch after a process crash would read.
+  // Accounts for the bytes that recovery would read to replay this batch after a process crash. The total determines
+  // is_snapshot_due().
   void add_replay_cost(const protocol::RecordBatchHeader& batch);
   [[nodiscard]] bool is_snapshot_due() const;
 
   // --- rebuilding ---
-  // Loads the latest readable snapshot and deletes unreadable ones. If there is none, the state starts at `first`.
+  // Loads the latest readable snapshot, deleting any newer, unreadable snapshots. If no snapshot is readable, the state
+  // starts at offset `first`.
   runtime::task<log_result<>> load_snapshot(const Held& held, Offset first);
   // Rebuilds the state for the log end offset `end`. On corrupt_message, the state is reliable only up to end_offset().
   runtime::task<log_result<>> rebuild(const Held& held, Offset end, bool after_clean_shutdown);
@@ -84,10 +88,10 @@ class ProducerHistory : public ProducerState {
 
   const LogOptions& options_;
   const SegmentMap& segments_;
-  std::vector<Offset> snapshots_;  // ascending
+  std::vector<Offset> snapshots_;  // snapshot offsets in ascending order
   Offset last_snapshot_{0};
   SnapshotDigest newest_snapshot_;
-  bool has_loaded_ = false;                  // the seal applies only to the first load
+  bool has_loaded_ = false;                  // only the first snapshot load is checked against the seal
   Offset interim_snapshot_ = no_offset;      // mid-segment snapshot; deleted when the next one is written
   uint64_t replay_cost_since_snapshot_ = 0;  // bytes that a replay would read
 };

@@ -39,7 +39,7 @@ void produce(ProducerState& state, int64_t producer) {
   state.set_end_offset(at + 1);
 }
 
-TEST(ProducerHistory, snapshot_restores_state_at_startup) {
+TEST(ProducerStateManager, snapshot_restores_state_at_startup) {
   HistoryWorld world;
   ProducerHistory before(world.options, world.segments);
   produce(before, 7);
@@ -52,7 +52,7 @@ TEST(ProducerHistory, snapshot_restores_state_at_startup) {
   EXPECT_EQ(after.end_offset(), Offset(1));
 }
 
-TEST(ProducerHistory, unreadable_snapshot_falls_back_to_previous_one) {
+TEST(ProducerStateManager, unreadable_snapshot_falls_back_to_previous_one) {
   HistoryWorld world;
   ProducerHistory before(world.options, world.segments);
   for (const int64_t producer : {7, 8}) {
@@ -69,7 +69,7 @@ TEST(ProducerHistory, unreadable_snapshot_falls_back_to_previous_one) {
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000001.snapshot"});
 }
 
-TEST(ProducerHistory, interim_snapshot_is_deleted_when_next_is_written) {
+TEST(ProducerStateManager, interim_snapshot_is_deleted_when_next_is_written) {
   HistoryWorld world;
   ProducerHistory history(world.options, world.segments);
   for (const int64_t producer : {7, 8}) {
@@ -79,7 +79,7 @@ TEST(ProducerHistory, interim_snapshot_is_deleted_when_next_is_written) {
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000002.snapshot"});
 }
 
-TEST(ProducerHistory, full_truncation_drops_producers_and_snapshots) {
+TEST(ProducerStateManager, full_truncation_drops_producers_and_snapshots) {
   HistoryWorld world;
   ProducerHistory history(world.options, world.segments);
   produce(history, 7);

@@ -55,7 +55,7 @@ TEST(SimulatedLog, acknowledged_record_survives_process_crash) {
 TEST(SimulatedLog, flush_messages_makes_record_and_directory_entry_durable_before_ack) {
   FlushedLogWorld world(1);
   world.node.disk_faults.deferred = 1;
-  world.options.config.segment_bytes = 100;  // one batch
+  world.options.config.segment_bytes = 100;  // one batch per segment
   world.run([&](Log& log) -> task<void> {
     for (int i = 0; i < 3; ++i) {
       co_await append_at(log, first_ms + i);
@@ -139,8 +139,8 @@ TEST(SimulatedLog, timestamp_lookup_succeeds_with_concurrent_reads) {
   }
 }
 
-// An append that is queued when another append's flush fails must not flush again. That would succeed without
-// persisting anything.
+// An append that is queued when another append's flush fails must not flush again, because a second fsync would succeed
+// without persisting anything.
 TEST(SimulatedLog, nothing_is_acknowledged_after_failed_flush) {
   for (uint64_t seed = 0; seed < rounds_for_test(40); ++seed) {
     FlushedLogWorld world(seed);
@@ -201,7 +201,7 @@ TEST(SimulatedLog, data_from_failed_flush_is_made_durable_before_being_served) {
   }
 }
 
-// The process is killed as soon as it detects the failure.
+// The process is killed as soon as it detects the flush failure.
 TEST(SimulatedLog, flush_failure_just_before_crash_is_seen_at_next_startup) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
@@ -384,7 +384,8 @@ TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
   }
 }
 
-// Writes twelve records, one millisecond apart and two per segment, in a separate run, so that nothing is cached.
+// Writes twelve records, one millisecond apart and two per segment, then stops the process, so that the test starts
+// with nothing cached.
 void write_in_previous_run(SimulatedLogWorld& world) {
   world.max_open_files = 4;
   world.run([](Log& log) -> task<void> {
@@ -447,8 +448,8 @@ task<void> expect_at(Log& log, int64_t timestamp_ms, Offset offset) {
   EXPECT_TRUE(found && *found && (*found)->offset == offset);
 }
 
-// One lookup has loaded the index size but not yet the last entry when the others need it. The files are backdated
-// because the modification time is the fallback for an empty index, and would mask the bug.
+// One lookup has loaded the time index's size, but not yet its last entry, when the other lookups need that entry. The
+// files are backdated because the modification time is the fallback for an empty index, and would mask the bug.
 TEST(SimulatedLog, concurrent_lookups_load_index_consistently) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
@@ -472,13 +473,14 @@ TEST(SimulatedLog, concurrent_lookups_load_index_consistently) {
   }
 }
 
-// Gaps in a compacted log do not indicate loss, so the manifest must survive the power loss.
+// Offset gaps are normal in a compacted log, so only the manifest reveals lost records. The manifest must therefore
+// survive the power loss.
 TEST(SimulatedLog, compacted_log_ends_at_closed_segment_shortened_by_power_loss) {
   int dropped = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.options.config.segment_bytes = 1100;  // two batches, each of which fills a sector
+    world.options.config.segment_bytes = 1100;  // two batches per segment; each batch fills a sector
     world.options.config.is_compacted = world.options.keeps_manifest = true;
     world.options.seal.emplace();
     world.run_until_idle([](Log& log) -> task<void> {
@@ -507,7 +509,7 @@ TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
     world.node.disk_faults = {.deferred = 1, .max_latency_us = 2000, .slow = 0};
-    world.options.config.segment_bytes = 200;  // two batches
+    world.options.config.segment_bytes = 200;  // two batches per segment
     world.options.config.is_compacted = world.options.keeps_manifest = true;
     world.options.seal.emplace();
     bool is_finished = false;
@@ -537,14 +539,15 @@ TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
   EXPECT_GT(interrupted, 0);
 }
 
-// Recovery drops the segments after a torn one. A second power loss must not bring them back after newer records.
+// Recovery drops the segments after a torn segment. A second power loss must not restore the dropped segments once
+// newer records have been appended.
 TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
   constexpr int64_t later_ms = first_ms + 1000;
   int dropped = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
-    world.options.config.segment_bytes = 1500;  // two batches
+    world.options.config.segment_bytes = 1500;  // two batches per segment
     world.run_until_idle([](Log& log) -> task<void> {
       for (int i = 0; i < 11; ++i) {
         Bytes batch = batch_at(first_ms + i, 600);
@@ -578,7 +581,8 @@ task<void> commit(Log& log) {
   log.end_commit(*pending);
 }
 
-// Delays the background flush after the roll so that it has no effect.
+// Rolls, appends a record and commits it. The roll's background flush is delayed, so that only the commit syncs any
+// data.
 task<void> commit_in_new_segment(Log& log, runtime::simulated::DiskFaults& disk) {
   const auto saved_latency_us = std::exchange(disk.max_latency_us, 60'000'000);
   EXPECT_TRUE(co_await log.roll());

@@ -21,7 +21,7 @@ TailCache::Handle TailCache::add(Handle previous, ByteView batch, Offset first, 
 }
 
 Bytes TailCache::read(Handle newest, Offset from, Offset to, size_t max_bytes, int64_t now_ms) const {
-  std::array<ByteView, 16> batches;  // the newest first; empty if beyond `to`
+  std::array<ByteView, 16> batches;  // newest first; batches beyond `to` get an empty slot
   size_t total_bytes = 0;
   Handle handle = newest;
   for (size_t count = 0; count < batches.size() && head_ - std::to_underlying(handle) <= capacity_bytes; ++count) {

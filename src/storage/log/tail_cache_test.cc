@@ -28,7 +28,8 @@ TEST(TailCache, matches_files_across_rolls_truncations_and_wraparound) {
     if (random_below(20) == 0) ASSERT_TRUE(now(log.truncate_to(recent(), LeaderEpoch(0))));
     while (ends.back() > log.log_end_offset()) ends.pop_back();
     log.update_high_watermark(std::max(recent(), log.high_watermark()));
-    for (int others = random_below(10) == 0 ? random_below(40) : 0; others > 0; --others)  // the batches of other logs
+    // Simulate appends to other logs.
+    for (int others = random_below(10) == 0 ? random_below(40) : 0; others > 0; --others)
       (void)cache.add(TailCache::Handle::none, Bytes(8000), Offset(0), Offset(1), 0);
     const Offset from = std::min(recent() + (random_below(10) == 0 ? 1 : 0), log.log_end_offset());
     const auto max_bytes = static_cast<uint32_t>(random_below(3000));

@@ -36,14 +36,14 @@ bool LogScenario::matches_producer(const NaiveProducer& producer, const Producer
   if (entry == nullptr || entry->epoch != producer.epoch || entry->last_sequence() != producer.last_sequence)
     return false;
   const Offset first = entry->transaction_first_offset;
-  // Below the log start offset, which is unreadable anyway, the log may track a first offset whose batch no longer
-  // exists.
+  // If a transaction began below the log start offset, the log may still report an earlier first offset whose batch was
+  // deleted. This is harmless, because those offsets cannot be read.
   return first == producer.transaction_first_offset ||
          (first != no_offset && first < producer.transaction_first_offset &&
           producer.transaction_first_offset < naive_.start);
 }
 
-// Returns all batches in the segment files. This includes those below the log start offset, which compaction still
+// Returns all batches in the segment files, including batches below the log start offset, which compaction still
 // processes.
 task<std::vector<NaiveBatch>> LogScenario::read_all_batches() {
   std::vector<NaiveBatch> all;
@@ -113,12 +113,12 @@ void LogScenario::check_producers() {
   for (const auto& [id, producer] : producers) {
     const ProducerEntry* entry = log_->producers().find(id);
     if (retired_.contains(id) || matches_producer(producer, entry)) continue;
-    ADD_FAILURE() << fmt::format("producer {} has state: {}; expected: epoch {}, sequence {}, open from {}", id,
-                                 entry == nullptr
-                                     ? "none"
-                                     : fmt::format("epoch {}, sequence {}, open from {}", entry->epoch,
-                                                   entry->last_sequence(), entry->transaction_first_offset),
-                                 producer.epoch, producer.last_sequence, producer.transaction_first_offset);
+    ADD_FAILURE() << fmt::format(
+        "producer {} has state: {}; expected: epoch {}, sequence {}, transaction first offset {}", id,
+        entry == nullptr ? "none"
+                         : fmt::format("epoch {}, sequence {}, transaction first offset {}", entry->epoch,
+                                       entry->last_sequence(), entry->transaction_first_offset),
+        producer.epoch, producer.last_sequence, producer.transaction_first_offset);
   }
 }
 

@@ -23,7 +23,7 @@ task<void> LogScenario::roll() {
   trace(fmt::format("roll at {}", naive_.end));
   const auto rolled = co_await log_->roll();
   EXPECT_TRUE(rolled) << rolled.error().message;
-  naive_.high_watermark = log_->high_watermark();  // follows the log end offset if they were equal
+  naive_.high_watermark = log_->high_watermark();  // a roll may move it along with the log end offset
 }
 
 // Truncates to a batch boundary or mid-batch, which removes the whole batch. Then bumps the leader epoch.
@@ -48,7 +48,7 @@ task<void> LogScenario::truncate() {
   durable_ = std::min(durable_, to);
   clean_to_ = std::min(clean_to_, to);
   batches_cached_from_ = to;
-  // Snapshots do not record transactions that completed above the high watermark.
+  // Producer snapshots do not record transactions that completed above the high watermark.
   naive_.high_watermark = log_->update_high_watermark(to);
   reconcile_producers();
   for (Checkpoint& checkpoint : checkpoints_)
@@ -102,7 +102,8 @@ task<void> LogScenario::retention() {
     ++min_deleted;
   size_t max_deleted = min_deleted;
   if (config_.has_delete_policy) {
-    // Only committed bytes count. In the segment that contains the high watermark, their estimate depends on the index.
+    // Only bytes below the high watermark count toward retention.bytes. In the segment that contains the high
+    // watermark, the log estimates those bytes from the index, so the model computes a lower and an upper bound.
     const auto deleted_by_size = [&](size_t first, bool counts_partly_committed) {
       int64_t excess = -config_.retention_bytes;
       for (size_t i = first; i < segments.size(); ++i)
@@ -154,7 +155,7 @@ bool matches_cleaned(const NaiveBatch& found, const NaiveBatch& expected) {
 // Compaction is paused while a partition moves between log directories.
 task<void> LogScenario::clean() {
   if (!config_.is_compacted || future_log_) co_return;
-  // The model cannot tell which batch of a retired producer is its last.
+  // The model cannot identify the last batch of a retired producer, i.e. a producer whose state it no longer tracks.
   const auto is_from_retired_producer = [this](const NaiveBatch& batch) {
     return retired_.contains(batch.producer_id);
   };
@@ -246,7 +247,8 @@ task<void> LogScenario::promote() {
   if (!promoted || !*promoted) co_return;
   co_await discard(before);
   checkpoints_[static_cast<size_t>(1 - current_dir_)] = {};
-  // The future log may hold batches below the log start offset that it copied before retention deleted them.
+  // The future log may hold batches below the log start offset, copied before retention deleted them from the current
+  // log.
   const std::vector<NaiveBatch> found = co_await read_all_batches();
   expect_found(found, false);
   naive_.adopt_recovered(found);

@@ -28,8 +28,8 @@ task<void> LogScenario::open() {
     auto opened = co_await Log::open(options_of(i, "t-0"), &report);
     EXPECT_TRUE(opened) << opened.error().message;
     if (!opened) co_return;
-    // After an interrupted truncation, the checkpoint can be past the remaining records, and below the log start
-    // offset.
+    // An interrupted truncation may be reported as corruption, because the checkpointed offsets can be past the
+    // remaining records.
     EXPECT_TRUE(report.corruption.empty() || in_progress_.truncate_to) << report.corruption.front();
     if (last_shutdown_ == Shutdown::clean) EXPECT_EQ(report.segments_recovered, 0U);
     found[i] = std::move(*opened);
@@ -48,7 +48,8 @@ task<void> LogScenario::open() {
   if (!testing::Test::HasFailure()) co_await open_future_log();
 }
 
-// Resumes or abandons an existing future log. It restarts from scratch if the log is compacted or if it may have a gap.
+// Resumes or discards an existing future log. Copying restarts from scratch if the log is compacted, or after a power
+// loss, which may have left an offset gap in the future log.
 task<void> LogScenario::open_future_log() {
   future_log_ = nullptr;
   for (int i = 0; i < 2; ++i) {
@@ -64,7 +65,8 @@ task<void> LogScenario::open_future_log() {
       EXPECT_TRUE(opened) << opened.error().message;
       if (!opened) co_return;
       std::shared_ptr<Log> copy = std::move(*opened);
-      // If the crash reverted the log start offset, the future log still starts at the later one.
+      // Among other cases, discard a future log that starts after the current log. This happens if the crash reverted
+      // the current log's start offset.
       if (i == current_dir_ || future_log_ || copy->log_start_offset() > log_->log_start_offset() || pick(3) == 0) {
         co_await discard(copy);
         continue;
@@ -160,10 +162,11 @@ task<void> LogScenario::sync_all() {
   }
 }
 
-// Reconciles the model's producer state with the log's, which is rebuilt from a snapshot or from the remaining records.
-// A power loss can restore a deleted snapshot, and a future log has its own snapshots, so the state is only guaranteed
-// to cover the remaining records. If all of a producer's records are gone, the log may have state from a later snapshot
-// that the model cannot predict. Such a producer is retired and never writes again.
+// Reconciles the model's producer state with the log's producer state, which the log rebuilds from a snapshot or from
+// the remaining records. A power loss can restore a deleted snapshot, and a future log has its own snapshots, so the
+// rebuilt state is only guaranteed to cover the remaining records. If all of a producer's records are gone, the log may
+// have state from a later snapshot that the model cannot predict. The scenario then retires that producer, i.e. never
+// writes with it again.
 void LogScenario::reconcile_producers() {
   std::map<ProducerId, std::vector<Offset>> written;
   for (const NaiveBatch& batch : naive_.history)
@@ -194,14 +197,14 @@ void LogScenario::reconcile_producers() {
     if (naive_.ended_below.erase(id) > 0 && matches_some_suffix()) continue;
     naive_.ended_below[id] = first;
     if (matches_some_suffix()) continue;
-    // Compaction removed a marker because the producer had written after it. Those writes were then truncated, and the
-    // snapshot predates the marker.
+    // Next possibility: compaction removed a marker because the producer had written after that marker. Those later
+    // writes were then truncated, and the snapshot predates the marker.
     includes_removed_markers = false;
     naive_.ended_below[id] = naive_.end;
     if (matches_some_suffix()) continue;
     naive_.ended_below.erase(id);
-    // Compaction removed superseded batches. The newer batches were then truncated, and the snapshot predates the
-    // removed ones.
+    // Last possibility: compaction removed superseded batches. The newer batches were then truncated, and the snapshot
+    // predates the removed batches.
     const auto matches_prefix = [&](Offset from) {
       naive_.remember_from(id, Offset(0));
       naive_.forget_removed_batches(id, from);
@@ -213,7 +216,8 @@ void LogScenario::reconcile_producers() {
   }
 }
 
-// Every batch must be either unchanged or as the in-progress step leaves it, and there must be no other batches.
+// Compares the log's batches with the model. Each batch must be in its state from either before or after the
+// in-progress step, and the log must have no other batches.
 void LogScenario::expect_found(const std::vector<NaiveBatch>& found, bool is_opening) {
   std::vector<Offset> lost;
   std::vector<NaiveBatch> expected = removed_;

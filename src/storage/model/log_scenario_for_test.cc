@@ -77,7 +77,7 @@ task<void> LogScenario::run_process(Environment& environment, int steps) {
   if (log_ == nullptr) co_return;  // open() has reported the failure
   for (int i = 0; i < steps && !testing::Test::HasFailure(); ++i) {
     is_in_last_step_ = i + 1 == steps;
-    // Run each I/O operation in its own turn, so that the process can die after any of them.
+    // Run each I/O operation in its own event loop iteration, so that the process can die after any operation.
     if (is_in_last_step_ && crashes_mid_step_) {
       node_.disk_faults.deferred = 1;
       co_await runtime::yield();

@@ -1,10 +1,10 @@
 // LogScenario drives one partition's log on a simulated machine with two log directories, in lockstep with a NaiveLog.
 //
-// A scenario is a series of process runs. Each run opens the log as a node would (using its location, the checkpoints
-// and the kind of the previous shutdown), compares it with the model, and takes random steps, comparing again after
-// each. It ends with a clean shutdown, a process crash or a power loss, either between steps or during one. All choices
-// derive from the seed. One object spans all runs; per-process state is held in coroutine frames and is lost with the
-// process.
+// A scenario is a series of process runs. Each run opens the log as a node would (based on the log's location, the
+// checkpoints and the kind of the previous shutdown) and compares the log with the model. The run then takes random
+// steps, repeating the comparison after each step. It ends with a clean shutdown, a process crash or a power loss,
+// either between steps or mid-step. All choices derive from the seed. One LogScenario spans all runs; per-process state
+// is held in coroutine frames and is lost with the process.
 //
 // - log_scenario_for_test.cc: runs and shutdowns.
 // - log_opening_for_test.cc: startup and recovery checks.
@@ -29,7 +29,8 @@ namespace moldau::storage::test {
 using runtime::Environment;
 using runtime::task;
 
-// Whether a compacted batch is as expected. Its delete horizon may be later by up to the duration of the round.
+// Whether a compacted batch matches the model's batch. The actual delete horizon may be later than expected by up to
+// the duration of the cleaning round.
 [[nodiscard]] bool matches_cleaned(const NaiveBatch& found, const NaiveBatch& expected);
 
 class LogScenario {
@@ -51,12 +52,12 @@ class LogScenario {
     Offset recovery_point{0};
     Offset log_start{0};
   };
-  // Effects that the current step may already have had if the process dies during it.
+  // Effects that the current step may already have had if the process dies mid-step.
   struct InProgress {
-    Bytes batch;                          // being appended; the log assigns its offset and timestamp
-    std::optional<Offset> truncate_to;    // truncation target
-    std::optional<Offset> new_log_start;  // new log start offset
-    CleanedBatches cleaned;               // some batches may already be compacted
+    Bytes batch;                        // the batch being appended; the log assigns its offset and timestamp
+    std::optional<Offset> truncate_to;  // truncation target
+    std::optional<Offset> new_log_start;
+    CleanedBatches cleaned;  // compaction results, which may be partly applied
   };
 
   // --- runs ---
@@ -117,18 +118,18 @@ class LogScenario {
   runtime::simulated::Node& node_;
   LogConfig config_;
   uint64_t replay_limit_bytes_;
-  std::array<int64_t, 16> weights_;  // by step kind
+  std::array<int64_t, 16> weights_;  // relative probability of each step kind
   bool fills_disk_;                  // appends occasionally hit a full disk
 
   NaiveLog naive_;
-  std::vector<NaiveBatch> removed_;  // deleted by retention; a power loss may restore them if the checkpoint allows
+  std::vector<NaiveBatch> removed_;  // deleted by retention; a power loss may restore them
   std::array<Checkpoint, 2> checkpoints_;
   std::array<bool, 2> has_failed_{};  // log directories that failed in the previous run
   int current_dir_ = 0;               // index of the current log directory
   Offset durable_{0};                 // records below this offset must survive a power loss
   Offset clean_to_{0};                // the cleaner's checkpoint
   Offset min_truncation_offset_{0};   // compaction relied on transaction outcomes below this offset
-  std::set<ProducerId> retired_;      // producers that no longer write
+  std::set<ProducerId> retired_;      // producers whose state the model cannot predict; they no longer write
   Offset batches_cached_from_{0};     // from this offset, each producer's last five batches are cached
   Offset epochs_known_from_{0};
   int32_t leader_epoch_ = 0;

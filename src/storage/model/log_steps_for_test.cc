@@ -115,7 +115,7 @@ task<void> LogScenario::end_transaction() {
   if (open.empty()) co_return;
   auto [id, epoch] = open[static_cast<size_t>(pick(std::ssize(open)))];
   const int version = 1 + static_cast<int>(pick(2));
-  if (version == 2) ++epoch;  // KIP-890
+  if (version == 2) ++epoch;  // transaction version 2 bumps the epoch with each marker (KIP-890)
   protocol::BatchBuilder builder(
       {.producer_id = id, .producer_epoch = epoch, .is_transactional = true, .is_control = true});
   builder.append(now_ms(), from_hex(pick(2) == 0 ? "00000001" : "00000000"), from_hex("000000000001"));
@@ -163,8 +163,8 @@ task<void> LogScenario::write(Bytes batch, AppendOrigin origin, int transaction_
   if (pick(4) != 0) move_high_watermark();
 }
 
-// Retries a batch whose response was lost. One of the last five must be detected as a duplicate and return its original
-// offsets.
+// Retries a batch as if its response had been lost. The log must detect a retry of any of the producer's last five
+// batches as a duplicate and return the original offsets.
 task<void> LogScenario::retry() {
   const auto producers = naive_.producers();
   std::vector<const NaiveProducer*> candidates;
@@ -236,8 +236,8 @@ task<void> LogScenario::commit() {
   EXPECT_EQ(log_->durable_end_offset(), naive_.end);
 }
 
-// Fails a write, flush or commit as the last action of a run, which takes the log directory offline. A flush may be a
-// no-op.
+// Injects an I/O error into a write, flush or commit as the last action of a run. The error takes the log directory
+// offline, unless the flush has nothing to sync.
 task<void> LogScenario::fail() {
   const int64_t fault_kind = pick(3);
   trace(fault_kind == 0 ? "a write fails" : "a flush fails");

@@ -52,8 +52,8 @@ void PrintTo(const NaiveBatch& batch, std::ostream* to);  // for gtest
 
 struct NaiveProducer {
   ProducerEpoch epoch = no_producer_epoch;
-  int32_t last_sequence = -1;                   // in this epoch
-  Offset last_data_offset = no_offset;          // in this epoch
+  int32_t last_sequence = -1;                   // in the current producer epoch
+  Offset last_data_offset = no_offset;          // in the current producer epoch
   Offset last_offset = no_offset;               // including markers
   Offset transaction_first_offset = no_offset;  // the first offset of its open transaction
   std::vector<const NaiveBatch*> recent;        // the last five batches in this epoch
@@ -65,8 +65,8 @@ class NaiveLog {
 
   std::vector<NaiveBatch> batches;
   std::vector<NaiveBatch> history;
-  std::set<Offset> forgotten;                // batches that no longer contribute to producer state
-  std::map<ProducerId, Offset> ended_below;  // transactions below count as ended; their markers may be deleted
+  std::set<Offset> forgotten;                // base offsets of the batches excluded from producer state
+  std::map<ProducerId, Offset> ended_below;  // transactions below this offset count as ended even without a marker
   Offset start{0};
   Offset end{0};
   Offset high_watermark{0};
@@ -79,8 +79,10 @@ class NaiveLog {
   [[nodiscard]] std::map<ProducerId, NaiveProducer> producers() const;
   // Adopts the batches found at startup. Batches that reappeared are added back to the history.
   void adopt_recovered(std::vector<NaiveBatch> found);
-  // These restrict a producer's state to its remaining batches plus those below `from`; to its remaining markers; or to
-  // its batches at or after `from`.
+  // These functions choose which of a producer's batches contribute to its state:
+  // - exclude_removed_batches() excludes the batches at or after `from` that are no longer in the log.
+  // - exclude_removed_markers() excludes the markers that are no longer in the log.
+  // - include_batches_from() includes exactly the batches at or after `from`.
   void forget_removed_batches(ProducerId id, Offset from = Offset(0));
   void forget_removed_markers(ProducerId id);
   void remember_from(ProducerId id, Offset from);
@@ -97,7 +99,7 @@ class NaiveLog {
  private:
   [[nodiscard]] bool is_removed(const NaiveBatch& batch) const;
   [[nodiscard]] bool opens_transaction(const NaiveBatch& batch) const;
-  // Returns the marker that ends the batch's transaction, or null if it is still open.
+  // Returns the marker that ends the batch's transaction, or null if the transaction is still open.
   [[nodiscard]] const NaiveBatch* marker_of(const NaiveBatch& batch) const;
 };
 
@@ -113,7 +115,7 @@ struct NaiveRound {
   std::set<ProducerId> known_producers;
 };
 
-// The compaction result for each batch below `written_end`, by base offset. Null if the batch is removed.
+// The compaction result for each batch below `rewrite_end`, by base offset. Null if the batch is removed.
 using CleanedBatches = std::map<Offset, std::optional<NaiveBatch>>;
 [[nodiscard]] CleanedBatches clean_naively(const NaiveLog& log, const NaiveRound& round);
 

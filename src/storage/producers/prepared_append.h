@@ -19,7 +19,7 @@ struct PreparedAppend {
   Bytes rewritten;  // backs `bytes` if the batch was re-encoded
   protocol::RecordBatchHeader single_header;
   std::vector<protocol::RecordBatchHeader> headers;
-  std::span<const protocol::RecordBatchHeader> batches;  // `single_header` or `headers`
+  std::span<const protocol::RecordBatchHeader> batches;  // a view of `single_header` or `headers`
 
   LeaderEpoch leader_epoch = no_leader_epoch;  // epoch of the appending leader, or of the leader being replicated
   Offset first_offset = no_offset;
@@ -33,11 +33,12 @@ struct PreparedAppend {
   std::optional<BatchMetadata> duplicate_of;
 };
 
-// Returns the transaction marker in a control batch, or null if its first record is not one.
+// Returns the transaction marker in a control batch and stores its timestamp in `timestamp_ms`. Returns null if the
+// batch is empty or its first record is not a commit or abort marker.
 [[nodiscard]] std::optional<EndTransactionMarker> read_marker(ByteView batch, int64_t* timestamp_ms);
 
-// Applies one batch to its producer's pending state. `bytes` is the encoded batch. Returns the transaction that it
-// completes, if any.
+// Applies one batch to its producer's pending state. `bytes` is the encoded batch. Returns the transaction that the
+// batch completes, if any.
 [[nodiscard]] log_result<std::optional<CompletedTransaction>> apply_producer_batch(
     ProducerAppend& producer, const protocol::RecordBatchHeader& batch, ByteView bytes, int transaction_version);
 

@@ -23,16 +23,17 @@ void ProducerEntry::set_epoch(ProducerEpoch new_epoch) {
   epoch = new_epoch;
 }
 
-// Sequence numbers wrap around, so anything up to half the range ahead counts as later.
+// Whether `later` comes after `earlier` in sequence order. Sequence numbers wrap around, so any sequence up to half the
+// range ahead counts as later.
 static bool follows(const BatchMetadata& later, const BatchMetadata& earlier) {
   const int32_t ahead = decrement_sequence(later.first_sequence(), earlier.last_sequence);
   return ahead > 0 && ahead <= INT32_MAX / 2;
 }
 
 void ProducerEntry::add_batch(const BatchMetadata& batch) {
-  // A producer that the leader had expired can restart its sequence within the same epoch, which shows up during log
-  // replay. Drop its earlier batches. Otherwise new batches would match them as duplicates, and be acknowledged but
-  // lost.
+  // After the leader expires a producer's state, the producer can restart its sequence within the same epoch, and log
+  // replay then sees the sequence go backward. Drop the cached batches in that case. Otherwise a new batch could match
+  // a cached batch, be acknowledged as a duplicate, and never be written.
   if (has_batches() && !follows(batch, last_batch())) batch_count = 0;
   if (batch_count == max_cached_batches) {
     std::copy(batches.begin() + 1, batches.end(), batches.begin());
@@ -50,8 +51,8 @@ const BatchMetadata* ProducerEntry::find(ProducerEpoch batch_epoch, int32_t firs
 }
 
 log_result<> ProducerAppend::check_epoch(ProducerEpoch epoch, Offset offset, int transaction_version) const {
-  // Transaction version 2 bumps the epoch with every marker, so a marker without a bump is a late one from an earlier
-  // transaction (KIP-1228).
+  // Transaction version 2 bumps the producer epoch with every marker, so a marker without an epoch bump is a delayed
+  // marker from an earlier transaction. Accepting it would wrongly end the current transaction (KIP-1228).
   const bool requires_bump = transaction_version >= 2 && updated.transaction_first_offset != no_offset &&
                              !MOLDAU_MUTANT("marker-with-equal-epoch-taken");
   const bool is_stale = requires_bump ? epoch <= updated.epoch : epoch < updated.epoch;
@@ -72,11 +73,13 @@ log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_s
                       fmt::format("out of order sequence number for producer {} (epoch {}) at offset {}: got {}; {}",
                                   producer_id, epoch, offset, first_sequence, expected)});
   };
-  // A fenced producer can also start a verification, so use the state only if the epoch matches.
+  // A fenced producer can also start a verification, so use the verification state only if its epoch matches the
+  // batch's epoch.
   if (verification && verification->epoch == epoch) {
     if (verification->supports_epoch_bump && first_sequence != 0 && !current.has_batches())
       return out_of_order("a producer without existing state must start at 0");
-    // An earlier batch is awaiting verification or a retry. Accepting this one first would reorder them (KIP-890).
+    // A batch with a lower sequence is awaiting verification or a retry. Accepting the current batch first would
+    // reorder the producer's records (KIP-890).
     if (first_sequence > verification->lowest_sequence)
       return out_of_order(fmt::format("sequence {} was received earlier", verification->lowest_sequence));
   }

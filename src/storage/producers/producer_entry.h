@@ -1,4 +1,5 @@
-// ProducerEntry is a partition's state for one producer, and ProducerAppend is the effect of an append on it.
+// ProducerEntry is a partition's state for one producer. ProducerAppend is the pending update that one append makes to
+// that state.
 //
 // An entry holds the last five batches (so that a duplicate is detected and acknowledged with its original offsets),
 // the producer epoch, the coordinator epoch of the last marker, and the open transaction. This file has only data and
@@ -43,7 +44,7 @@ struct ProducerEntry {
   int64_t last_seen_ms = -1;                    // last append time (record timestamps may be older); not persisted
   Offset transaction_first_offset = no_offset;  // no_offset: no open transaction
   uint8_t batch_count = 0;
-  bool is_reloaded = false;                                 // the log was searched for earlier batches; not persisted
+  bool is_reloaded = false;                                 // earlier batches were reloaded from the log; not persisted
   std::array<BatchMetadata, max_cached_batches> batches{};  // oldest first
   uint64_t insertion_order = 0;                             // assigned by ProducerState; orders snapshot entries
 
@@ -88,7 +89,7 @@ struct ProducerAppend {
   ProducerId producer_id;
   AppendOrigin origin = AppendOrigin::client;
   ProducerEntry current;  // before the append
-  ProducerEntry updated;  // with this append's batches only
+  ProducerEntry updated;  // after the append, but caches only this append's batches
   std::optional<VerificationState> verification;
   std::vector<Offset> started_transactions;
 

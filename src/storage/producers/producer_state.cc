@@ -27,7 +27,8 @@ void ProducerState::put(ProducerId id, const ProducerEntry& entry) {
   const auto [at, is_new] = producers_.insert_or_assign(id, entry);
   if (!is_new) return;
   at->second.insertion_order = ++insertions_;
-  // A Java hash map doubles when it is three quarters full and never shrinks.
+  // Track the table size of Kafka's java.util.HashMap, which determines snapshot_order(). That table doubles when it is
+  // three quarters full and never shrinks.
   while (producers_.size() > java_table_size_ / 4 * 3) java_table_size_ *= 2;
 }
 
@@ -48,8 +49,8 @@ void ProducerState::apply(const ProducerAppend& append, int64_t now_ms) {
   }
   for (const Offset first : append.started_transactions) {
     ongoing_[first] = {append.producer_id};
-    // A verification started while the batch was being written is now obsolete. If kept, it would reject later batches
-    // with higher sequence numbers.
+    // A verification that started while the batch was being written is now obsolete. If its state were kept, later
+    // batches with higher sequence numbers would be rejected as out of order.
     clear_verification(append.producer_id);
   }
 }
@@ -60,8 +61,8 @@ void ProducerState::complete(const CompletedTransaction& completed) {
   Transaction ended = open->second;
   ongoing_.erase(open);
   ended.last_offset = completed.last_offset;
-  // The marker may have been replicated while this node was still processing it. The high watermark might then never
-  // advance again to release the transaction.
+  // The marker may have been replicated while this node was still processing it. Do not track such a transaction as
+  // unreplicated: if the high watermark never advanced again, the last stable offset would be stuck.
   if (completed.last_offset >= high_watermark_) unreplicated_[completed.first_offset] = ended;
 }
 
@@ -71,8 +72,9 @@ void ProducerState::on_high_watermark_updated(Offset to) {
 }
 
 Offset ProducerState::last_stable_offset(const CompletedTransaction& completed) const {
-  // A follower's append can include transactions that started after the marker, so cap the result. (Apache Kafka
-  // indexes the uncapped offset, which ends an index scan early.)
+  // A follower's append can include transactions that started after the marker, so cap the result at the offset after
+  // the marker. (Apache Kafka writes the uncapped offset to the transaction index, which makes index scans stop too
+  // early.)
   for (const auto& [first, open] : ongoing_)
     if (open.producer_id != completed.producer_id) return std::min(first, completed.last_offset + 1);
   return completed.last_offset + 1;

@@ -28,8 +28,8 @@ class ProducerState {
   [[nodiscard]] const ProducerEntry* find(ProducerId id) const;
   [[nodiscard]] const std::map<ProducerId, ProducerEntry>& producers() const { return producers_; }
 
-  // An append has three steps: call prepare(), add the batches to its result, and call apply() once they are in the
-  // log.
+  // An append has three steps: call prepare(), add the batches to the returned ProducerAppend, and call apply() once
+  // the batches are in the log.
   [[nodiscard]] ProducerAppend prepare(ProducerId id, AppendOrigin origin) const;
   void apply(const ProducerAppend& append, int64_t now_ms = -1);
   // Completes an open transaction after its marker has been applied.
@@ -38,9 +38,10 @@ class ProducerState {
   [[nodiscard]] Offset last_stable_offset(const CompletedTransaction& completed) const;
 
   // Returns the first offset that read_committed consumers must not see, or null if no transaction is open or
-  // unreplicated. An unreplicated marker does not release its records because it could still be truncated.
+  // unreplicated. A transaction stays unstable until its marker is replicated, because the marker could still be
+  // truncated.
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const;
-  // Same, but considers only one producer's transactions.
+  // Like first_unstable_offset(), but considers only the transactions of producer `id`.
   [[nodiscard]] std::optional<Offset> first_unstable_offset(ProducerId id) const;
   void on_high_watermark_updated(Offset to);
   void on_log_start_advanced(Offset to);
@@ -48,8 +49,9 @@ class ProducerState {
   // Returns the last timestamp of the producer with the oldest open transaction, or null if there is none.
   [[nodiscard]] std::optional<int64_t> oldest_transaction_timestamp_ms() const;
 
-  // Starts transaction verification (KIP-890). Returns the guard to pass with the append, or 0 if a transaction is
-  // already open. The guard keeps a write that races with a marker from opening a hanging transaction.
+  // Starts transaction verification (KIP-890). Returns the verification guard to pass with the append, or 0 if a
+  // transaction is already open. Without the guard, a marker could end the transaction between the verification and the
+  // append, and the late append would open a hanging transaction.
   uint64_t start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump,
                               int64_t now_ms);
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const;
@@ -82,7 +84,7 @@ class ProducerState {
   void remove_replicated(Offset below);
 
   ProducerStateConfig config_;
-  // Not hash maps: clients choose the ids and could force collisions.
+  // Ordered maps rather than hash maps, because clients choose the producer ids and could force hash collisions.
   std::map<ProducerId, ProducerEntry> producers_;
   std::map<ProducerId, VerificationState> verifications_;
   std::map<Offset, Transaction> ongoing_;       // by first offset

@@ -86,7 +86,7 @@ TEST(ProducerState, late_marker_does_not_end_next_transaction) {
   EXPECT_TRUE(marker(2));
 }
 
-// The client retries its first batch while the log is still writing it.
+// The client retries its first batch while the original append is still in progress.
 TEST(ProducerState, verification_is_cleared_when_transaction_opens) {
   ProducerState state{ProducerStateConfig{}};
   ProducerAppend append = state.prepare(pid, AppendOrigin::client);

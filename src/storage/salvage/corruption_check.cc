@@ -66,7 +66,7 @@ task<log_result<std::optional<SegmentCorruption>>> find_first_corruption(runtime
   }
 }
 
-// Searches `bytes`, skipping position 0, for an intact batch with an offset of at least `next`.
+// Searches `bytes`, skipping position 0, for an intact batch with a base offset of at least `min_offset`.
 std::optional<size_t> find_intact_batch(ByteView bytes, Offset next) {
   for (size_t at = 1; at + protocol::record_batch_header_bytes <= bytes.size(); ++at) {
     if (load_be<int8_t>(bytes.data() + at + 16) != 2) continue;
@@ -79,9 +79,10 @@ std::optional<size_t> find_intact_batch(ByteView bytes, Offset next) {
   return std::nullopt;
 }
 
-// Whether a sector in [position, position + size) was lost in a power loss. Such a sector reads as zeros, although
-// later writes may have reached the disk. `bytes` starts at file position `position`. A sector in which an intact batch
-// starts was not lost, unless it holds only the leading bytes of the base offset, which are zeros anyway.
+// Whether a power loss dropped a sector in [position, position + size). A lost sector reads as zeros, although later
+// writes may have reached the disk. `bytes` starts at file position `position`, and an intact batch starts at position
+// + size. The sector in which that batch starts cannot have been lost, unless it holds only the leading bytes of the
+// batch's base offset, which are zeros anyway.
 bool has_lost_sector(ByteView bytes, uint64_t position, uint64_t size) {
   constexpr uint64_t sector_bytes = 512;
   constexpr uint64_t offset_bytes = 8;

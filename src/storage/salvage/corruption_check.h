@@ -1,8 +1,9 @@
 // A read-only check that distinguishes mid-log corruption from the torn tail that a crash leaves.
 //
-// Used for the metadata log, where each batch is durable before the next is written, so only the last can be torn. If
-// intact batches follow an unreadable batch, committed records are corrupt, and recovery, which truncates there, would
-// drop the rest as well. Call it before opening the log. See docs/internals/metadata.md.
+// Used for the metadata log, where each batch is durable before the next batch is written, so only the last batch can
+// be torn. If intact batches follow an unreadable batch, committed records are corrupt, and log recovery would lose the
+// intact batches too by truncating at the corruption. Run the check before opening the log. See
+// docs/internals/metadata.md.
 #pragma once
 
 #include <string>

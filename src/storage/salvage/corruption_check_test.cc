@@ -102,8 +102,8 @@ TEST(CorruptionCheck, unwritten_sector_is_a_torn_tail) {
   }
 }
 
-// The leading bytes of an offset are zeros whether or not they were written.
-TEST(CorruptionCheck, a_lost_sector_may_end_within_the_next_offset) {
+// The leading bytes of a base offset are zeros whether or not they reached the disk.
+TEST(CorruptionCheck, lost_sector_may_end_inside_the_next_base_offset_field) {
   constexpr size_t sector_bytes = 512;
   int found = 0;
   for (int first = 60; first < 200 && found < 3; ++first)

@@ -99,7 +99,8 @@ task<log_result<SalvageResult>> salvage_partition(runtime::Environment& environm
   }
   for (const std::string_view name : {leader_epoch_file, partition_metadata_file})
     MOLDAU_CO_CHECK(co_await copy_small_file(files, fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name)));
-  // An empty manifest makes no claims about the segments, so the gaps are not mistaken for corruption.
+  // Write an empty manifest. It records no segment layouts, so the offset gaps left by skipped batches are not mistaken
+  // for corruption.
   MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files, fmt::format("{}/{}", to, manifest_file),
                                                           to_bytes(encode_manifest({}))));
   MOLDAU_CO_CHECK(co_await files.sync_directory(to));

@@ -1,4 +1,5 @@
-// Offline repair of a corrupt partition: copies its intact batches, or rebuilds its indexes.
+// Offline repair of a corrupt partition: salvages it (copies its intact batches to a new directory), or rebuilds its
+// indexes.
 //
 // Works on both Apache Kafka and Moldau directories. Runs as a task on any shard; the caller must ensure that the
 // directory is not in use (see lock_parent_log_dir). Segments are read in full and verified as by the scrubber
@@ -12,8 +13,8 @@
 
 namespace moldau::storage {
 
-// Locks the log directory that contains `partition`, so that no node can use it. Returns null if it has no lock file,
-// and fails if it is already locked.
+// Locks the log directory that contains the partition directory `partition`, so that no node can use the log directory.
+// Returns null if there is no lock file. Fails with kafka_storage_error if another process holds the lock.
 runtime::task<log_result<std::unique_ptr<runtime::FileLock>>> lock_parent_log_dir(runtime::FileSystem& files,
                                                                                   std::string partition);
 

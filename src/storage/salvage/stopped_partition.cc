@@ -102,7 +102,7 @@ task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::aborted_in(S
       }
       ProducerAppend producer = producers_.prepare(batch.producer_id, AppendOrigin::replication);
       const auto completed = apply_producer_batch(producer, batch, control, -1);
-      if (!completed) continue;  // after a gap, a valid batch can fail producer validation
+      if (!completed) continue;  // after a skipped corrupt range, a valid batch can fail producer validation
       producers_.apply(producer);
       if (!*completed) continue;
       if ((*completed)->is_aborted)

@@ -1,4 +1,5 @@
-// StoppedPartition: the segments of a partition that no node has open, for salvage.h.
+// StoppedPartition: the segments of a partition that no node has open. Used by the offline repair functions in
+// salvage.h.
 //
 // Used by a single task on any shard. Process the segments in order, because transactions can span segments.
 #pragma once
@@ -20,8 +21,9 @@ class StoppedPartition {
   [[nodiscard]] const std::vector<SegmentPtr>& segments() const { return segments_; }
   [[nodiscard]] OpenFiles& open_files() { return open_files_; }
 
-  // Verifies segment `n`, updates its Segment::trust(), and reports its corrupt ranges. The end of the last segment is
-  // known only from its file.
+  // Verifies segment `n`, records the result in Segment::integrity(), and appends the segment's corrupt ranges to
+  // `corrupt_ranges`. If the tail of the last segment is corrupt, that range's end offset is unknown and is reported as
+  // INT64_MAX.
   runtime::task<log_result<SegmentVerificationResult>> verify_segment(size_t n,
                                                                       std::vector<QuarantinedRange>& corrupt_ranges);
   // Returns the transactions whose abort markers are in the intact parts of the segment.

@@ -1,8 +1,9 @@
-// IndexCheck: validates a segment's offset index and time index against its batches, which are fed to it in order.
+// IndexVerifier: validates a segment's offset index and time index against the segment's batches, which the caller
+// passes in log order.
 //
-// Does no I/O and may be used on any thread. It holds the entries in memory: 5 MB for a 1 GB segment. Missing entries
-// are allowed. An index is invalid if it would position a reader past the requested offset, or contains a timestamp
-// that no record has.
+// Does no I/O and may be used on any thread. All index entries are held in memory: 5 MB for a 1 GB segment. Missing
+// entries are allowed. An index is invalid if it would position a reader past the requested offset, or contains a
+// timestamp that no record has.
 #pragma once
 
 #include <optional>
@@ -30,8 +31,9 @@ class IndexCheck {
   // Empty if the index is valid.
   [[nodiscard]] const std::string& offset_index_error() const { return offset_error_; }
   [[nodiscard]] const std::string& time_index_error() const { return time_error_; }
-  // An offset in [end, limit) that an index references but the log has lost, or null. The log was scanned up to `end`
-  // and is `size` bytes long. An entry that is merely invalid does not count as data loss.
+  // Detects a lost segment tail. Returns an offset in [end, limit) that an index references but the segment no longer
+  // contains, or null. `size` is the segment size in bytes, and `end` is the offset after the last scanned batch. An
+  // index entry that is merely invalid does not count as data loss.
   [[nodiscard]] std::optional<Offset> lost_offset(uint64_t size, Offset end, Offset limit) const;
 
  private:

@@ -20,11 +20,13 @@ class IndexFile {
   IndexFile(OpenFiles& cache, uint32_t entry_size) : slot_(cache, FileUse::index), entry_size_(entry_size) {}
 
   // Derives the entry count from the size of the file at `path`; a missing file counts as empty. A partial trailing
-  // entry is ignored and reported by has_partial_entry(). Returns false if another task loaded the index first. The
-  // owner calls mark_loaded() after reading the entries that it caches; until then, other tasks load the index too.
+  // entry is ignored and reported by has_partial_entry(). Returns false if another task finished loading the index
+  // first. The owning index must call mark_loaded() after it has read the entries that it caches; until then,
+  // concurrent tasks repeat the load.
   runtime::task<runtime::io_result<bool>> load(std::string path);
   void mark_loaded() { is_loaded_ = true; }
-  // For a file that is known to be new or is about to be rebuilt.
+  // Marks the index as loaded and empty without reading the file. Use for an index that is new or is about to be
+  // rebuilt.
   void start_empty();
   [[nodiscard]] bool is_loaded() const { return is_loaded_; }
   [[nodiscard]] bool has_partial_entry() const { return has_partial_entry_; }
@@ -50,12 +52,12 @@ class IndexFile {
   runtime::task<runtime::io_result<>> trim(std::string path);
   // Writes the buffered entries and returns the file for the caller to sync; null if the index was never loaded.
   runtime::task<runtime::io_result<runtime::FilePtr>> prepare_flush(std::string path, uint64_t full_size_bytes);
-  // Opens the file, if there is one, and keeps it open (CachedFile::keep_open).
+  // Opens the file, if it exists, and pins it in the file cache (CachedFile::pin).
   runtime::task<runtime::io_result<>> keep_open(std::string path);
   void close() { slot_.close(); }
 
  private:
-  static constexpr size_t pending_limit = 768;  // bytes
+  static constexpr size_t pending_limit = 768;
 
   runtime::task<runtime::io_result<runtime::FilePtr>> file(std::string path, runtime::OpenMode mode);
 

@@ -10,15 +10,15 @@
 
 namespace moldau::storage {
 
-// The number of entries before the first for which `is_beyond(const std::byte* entry)` is true. As for
-// std::partition_point, the entries must be partitioned: the predicate is true for all later entries.
+// Returns the number of entries before the first entry for which `is_past_target(const std::byte* entry)` is true. As
+// with std::partition_point, the entries must be partitioned: the predicate must also be true for all later entries.
 template <uint32_t entry_size, class Beyond>
 runtime::task<runtime::io_result<uint32_t>> count_before(IndexFile& index, std::string path, Beyond is_beyond) {
   constexpr uint32_t block_entries = 128;
-  uint32_t low = 0;                 // is_beyond is false below `low`
-  uint32_t high = index.entries();  // is_beyond is true at and above `high`
+  uint32_t low = 0;                 // is_past_target is false below `low`
+  uint32_t high = index.entries();  // is_past_target is true at and above `high`
   std::array<std::byte, block_entries * entry_size> block;
-  // Most lookups are near the end, so probe there first.
+  // Most lookups are for recent entries, so probe near the end of the index first.
   if (high > block_entries) {
     const uint32_t probe = high - block_entries;
     MOLDAU_CO_CHECK(co_await index.read(path, probe, 1, MutableByteView(block).first(entry_size)));
@@ -50,7 +50,7 @@ template <uint32_t entry_size, class IsZero>
 runtime::task<runtime::io_result<uint32_t>> count_written(IndexFile& index, std::string path, IsZero is_zero) {
   std::array<std::byte, entry_size> entry;
   uint32_t low = 0;                 // entries before `low` were written
-  uint32_t high = index.entries();  // entries at and above `high` were not
+  uint32_t high = index.entries();  // entries at and above `high` are unwritten
   for (uint32_t step = 64; low < high; step *= 2) {
     const uint32_t probe = std::min(low + step, high) - 1;
     MOLDAU_CO_CHECK(co_await index.read(path, probe, 1, entry));

@@ -1,4 +1,5 @@
-// Used only by the mutant "ack-before-append", which delays each write by 20 ms, so that a crash can lose it.
+// Used only by the mutant "ack-before-append", which delays each write by 20 ms, so that a crash can lose an
+// acknowledged write.
 #pragma once
 
 #include <span>

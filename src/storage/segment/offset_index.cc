@@ -37,7 +37,8 @@ task<io_result<bool>> OffsetIndex::load(std::string path) {
   co_return !file_.has_partial_entry() && last.offset > base_offset_ - 1 && (count <= 1 || last.offset > base_offset_);
 }
 
-// Position 0 marks unused space, because the first entry is added only after index.interval.bytes.
+// An entry with position 0 must be preallocated space, because the first real entry is added only after
+// index.interval.bytes of data.
 task<io_result<>> OffsetIndex::load_after_crash(std::string path) {
   MOLDAU_CO_CHECK(co_await file_.load(path));
   MOLDAU_CO_TRY(const uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {

@@ -28,7 +28,7 @@ class OffsetIndex {
   [[nodiscard]] IndexFile& file() { return file_; }
   [[nodiscard]] uint32_t entries() const { return file_.entries(); }
   [[nodiscard]] bool is_full(uint32_t index_bytes) const { return entries() >= index_bytes / entry_size; }
-  // The base offset when the index is empty.
+  // The offset of the last entry, or the base offset if the index is empty.
   [[nodiscard]] Offset last_offset() const { return last_offset_; }
 
   // Loads the entry count and the last entry. Returns false if the file fails the sanity check.
@@ -36,12 +36,12 @@ class OffsetIndex {
   // Like load(), but after a process crash: ignores the preallocated zeros at the end of the file.
   runtime::task<runtime::io_result<>> load_after_crash(std::string path);
   void start_empty();
-  // (base, 0) when the index is empty.
+  // Returns (base offset, 0) if the index is empty.
   runtime::task<runtime::io_result<OffsetPosition>> last_entry(std::string path);
 
   // Offsets must be strictly increasing.
   void append(Offset offset, uint32_t position);
-  // Returns the greatest entry at or below `target`, or (base, 0).
+  // Returns the greatest entry at or below `target`, or (base offset, 0) if there is none.
   runtime::task<runtime::io_result<OffsetPosition>> lookup(std::string path, Offset target);
   // Returns the first entry at or after file position `position`.
   runtime::task<runtime::io_result<std::optional<OffsetPosition>>> first_at_or_after(std::string path,

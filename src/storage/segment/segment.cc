@@ -78,7 +78,8 @@ bool Segment::refresh_trust(int64_t now_ms) {
   const bool is_resized =
       stamp->size_bytes != size_bytes_ && std::exchange(unexpected_size_bytes_, stamp->size_bytes) != stamp->size_bytes;
   if (trust_.is_fully_scanned()) is_suspect_ = false;
-  // A file server whose clock runs ahead must not trigger repeated verification of the whole segment.
+  // Only the first unexpected modification time counts as a possible replacement. Otherwise a network file server whose
+  // clock runs ahead would trigger repeated verification of the whole segment.
   if (is_resized || (is_modified && !std::exchange(was_modified_, true))) is_suspect_ = true;
   if (is_modified || is_resized) trust_.invalidate();
   return !is_resized;
@@ -168,7 +169,8 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
   size_bytes_ = at;
   trust_.mark_verified(position, at);
   if (offset_index_.file().should_write() || time_index_.file().should_write() || position == 0) {
-    // The records are in the log. Entries that cannot be written now stay buffered.
+    // The records are already in the log, so the append succeeds even if the index write fails. Unwritten index entries
+    // stay buffered.
     if (const auto indexed = co_await write_indexes(config.segment_index_bytes); !indexed)
       log_warning("cannot write index entries; retrying on the next append: {}", indexed.error().message);
   }
@@ -176,7 +178,8 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
 }
 
 task<> Segment::append_aborted(AbortedTransaction aborted) {
-  // The marker is in the log and readers see the entry. If it cannot be written now, it stays buffered.
+  // The abort marker is already in the log, so a failed index write is not fatal: the index entry stays buffered and is
+  // visible to readers.
   const auto written = co_await transaction_index_.append(path(FileKind::transaction_index), aborted);
   if (!written)
     log_warning("cannot write the transaction index; retrying on the next append: {}", written.error().message());
@@ -245,8 +248,8 @@ task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
     MOLDAU_CO_CHECK(co_await time_index_.truncate_to(path(FileKind::time_index), offset));
   const uint32_t before = size_bytes_;
   if (location) MOLDAU_CO_CHECK(co_await truncate_file(location->position));
-  // Truncate the transaction index last. A marker without its entry would expose aborted records, whereas an entry
-  // without its marker is harmless and is removed at startup.
+  // Truncate the transaction index last, in case of a crash in between. An abort marker without its index entry would
+  // expose aborted records, whereas an index entry without its marker is harmless and is removed at startup.
   MOLDAU_CO_CHECK(co_await transaction_index_.truncate_to(path(FileKind::transaction_index), offset));
   if (size_bytes_ == 0) {
     MOLDAU_CO_CHECK(co_await transaction_index_.reset(path(FileKind::transaction_index)));

@@ -64,7 +64,7 @@ class Segment {
   runtime::task<log_result<bool>> should_roll(RollParams params, const LogConfig& config);
 
   // Returns the first batch whose last offset is at least `offset`, or null if there is none. Fails with
-  // corrupt_message if the offset is quarantined.
+  // corrupt_message if the offset is quarantined, i.e. in a known corrupt range.
   runtime::task<log_result<std::optional<BatchLocation>>> find(Offset offset) { return find(offset, false); }
   // Like find(), but also fails with corrupt_message if the index or a scanned header is inconsistent. Used for reads.
   runtime::task<log_result<std::optional<BatchLocation>>> find_strict(Offset offset) { return find(offset, true); }
@@ -94,24 +94,27 @@ class Segment {
   // Tracks which bytes of the file are verified or corrupt.
   [[nodiscard]] SegmentTrust& trust() { return trust_; }
 
-  // Invalidates verification results that are minutes old or predate an external write. Stats the file at most every
-  // few milliseconds, and only while it is open. Returns false if the file size changed unexpectedly.
+  // Invalidates verification results that are more than five minutes old or that predate a write by another process.
+  // Calls stat at most every 20 ms, and only while the file is open. Returns false if the file size changed
+  // unexpectedly.
   [[nodiscard]] bool refresh_trust(int64_t now_ms);
   // Whether another process may have replaced batches in the file since it was last fully verified.
   [[nodiscard]] bool was_replaced() const { return is_suspect_; }
   void record_own_write(int64_t now_ms) { modified_until_ms_ = last_stat_ms_ = now_ms; }
   // Like record_own_write(), for an append at `position`.
   void record_own_append(uint32_t position, int64_t now_ms);
-  // If true, the modification time may not reveal an external write between two appends.
+  // Whether this process has appended to the segment. If so, the modification time may not reveal an external write,
+  // because a later append overwrites that time.
   [[nodiscard]] bool was_appended_to() const { return newest_appends_ms_ >= 0; }
-  // Whether the byte at `position` was appended very recently, like those that caught-up followers and consumers read.
+  // Whether the byte at `position` was appended within the last few hundred milliseconds, as is typical for reads by
+  // caught-up followers and consumers.
   [[nodiscard]] bool is_recent(uint32_t position, int64_t now_ms) const;
 
   // The expected batch layout, regardless of the actual file contents.
   [[nodiscard]] SegmentLayout& layout() { return layout_; }
-  // For the manifest and the seal.
+  // Returns the segment's entry for the manifest and the seal (integrity checkpoint; see seal.h).
   [[nodiscard]] SegmentSummary summary() const;
-  // The time index is rebuilt if its largest timestamp differs.
+  // Sets the expected largest timestamp. The time index is rebuilt if its last entry has a different timestamp.
   void expect_max_timestamp(int64_t timestamp_ms) { expected_max_timestamp_ms_ = timestamp_ms; }
 
   [[nodiscard]] TransactionIndex& transactions() { return transaction_index_; }
@@ -132,10 +135,12 @@ class Segment {
 
   // Called when the segment becomes inactive. Indexes the largest timestamp and trims the index files.
   runtime::task<log_result<>> finish();
-  // Like finish(), but only for indexes that are loaded or expected. Then closes the files.
+  // Does the work of on_become_inactive(), but only for indexes that are loaded or required by expect_indexes(). Then
+  // closes the files.
   runtime::task<log_result<>> close();
   void close_files();
-  // Kafka creates the indexes of the active segment when it opens a log, so close() must leave them too.
+  // Makes close() create the index files even if they were never used. This matches Kafka, which creates the active
+  // segment's indexes when it opens a log.
   void expect_indexes() { expects_indexes_ = true; }
   // Writes pending index entries, and returns the files to sync to make the segment durable.
   runtime::task<log_result<std::vector<runtime::FilePtr>>> prepare_flush(const LogConfig& config);
@@ -149,8 +154,9 @@ class Segment {
   runtime::task<log_result<>> index_recovered(const protocol::RecordBatchHeader& batch, uint32_t position,
                                               const LogConfig& config);
   runtime::task<log_result<>> finish_recovery();
-  // resume_indexes() loads the active segment's indexes after a process crash, as far as they were written and match
-  // the log. It returns the batch at which recovery must resume, or position 0 if there is no usable entry.
+  // resume_indexes() loads the active segment's indexes after a process crash, keeping the entries that were written
+  // and that match the log. It returns the batch at which recovery must resume, or position 0 if there is no usable
+  // index entry.
   struct ResumePoint {
     Offset base_offset;
     uint32_t position = 0;
@@ -165,13 +171,13 @@ class Segment {
   // (KAFKA-6264).
   [[nodiscard]] bool overflows_index(Offset offset) const { return offset - base_offset_ > INT32_MAX; }
 
-  // Renames the existing files to `stage`, the log first.
+  // Renames the segment's files to have the suffix of `stage`, starting with the log file.
   runtime::task<log_result<>> change_stage(FileStage stage);
-  // Whether the files have been or are being renamed to `.deleted`. Readers that still hold the segment may fail to
-  // open them.
+  // Whether the segment's files have been or are being renamed to `.deleted`. Readers that still hold the segment may
+  // fail to open those files.
   [[nodiscard]] bool is_deleted() const { return is_deleted_; }
-  // Call before replacing this segment. Keeps its files open for as long as it is referenced, so that in-flight reads
-  // can finish.
+  // Call before replacing this segment. Keeps its files open for as long as the segment is referenced, so that
+  // in-flight reads can finish.
   runtime::task<log_result<>> keep_readable();
   // The file's modification time. Retention uses it if no record has a timestamp.
   runtime::task<log_result<int64_t>> modified_ms();
@@ -205,12 +211,12 @@ class Segment {
   int64_t expected_max_timestamp_ms_ = SegmentSummary::unknown_timestamp;
   int64_t modified_until_ms_;  // a later modification time indicates an external write
   int64_t last_stat_ms_ = -1;
-  int64_t newest_appends_ms_ = -1;                 // appends are grouped into periods; start time of the latest
-  uint32_t newest_appends_from_ = 0;               // start position of the latest period
-  uint32_t recent_appends_from_ = 0;               // start position of the previous period
+  int64_t newest_appends_ms_ = -1;                 // start time of the latest append period (100 ms)
+  uint32_t newest_appends_from_ = 0;               // file position at the start of that period
+  uint32_t recent_appends_from_ = 0;               // file position at the start of the previous period
   std::optional<uint64_t> unexpected_size_bytes_;  // last unexpected file size observed
   bool is_suspect_ = false;
-  bool was_modified_ = false;  // by another process, or apparently so because of file server clock skew
+  bool was_modified_ = false;  // may also be set by clock skew on a network file system
   int64_t trusted_since_ms_;
   uint32_t size_bytes_ = 0;
   uint32_t bytes_since_index_entry_ = 0;

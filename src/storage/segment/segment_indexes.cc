@@ -81,7 +81,8 @@ void Segment::index_batch(const RecordBatchHeader& batch, uint32_t position, uin
   bytes_since_index_entry_ += static_cast<uint32_t>(batch.size_bytes());
 }
 
-// Write the time index first: resume_indexes() requires it to be complete up to the last offset index entry.
+// Writes the time index first, because resume_indexes() requires the time index to be complete up to the last offset
+// index entry.
 task<log_result<>> Segment::write_indexes(uint32_t full_size_bytes) {
   MOLDAU_CO_CHECK(co_await time_index_.file().write_pending(
       path(FileKind::time_index), full_size_bytes / TimeIndex::entry_size * TimeIndex::entry_size));

@@ -152,7 +152,7 @@ task<log_result<uint32_t>> Segment::position_for_timestamp(int64_t timestamp_ms,
   MOLDAU_CO_CHECK(co_await ensure_time_index());
   MOLDAU_CO_CHECK(co_await ensure_offset_index());
   MOLDAU_CO_TRY(TimestampOffset before, co_await time_index_.lookup(path(FileKind::time_index), timestamp_ms - 1));
-  if (before.offset > start) {  // trust the index entry only if its batch confirms it
+  if (before.offset > start) {  // use the time index entry only if its batch has the same timestamp
     const auto batch = co_await find(before.offset);
     if (!batch || !*batch || (*batch)->max_timestamp_ms != before.timestamp_ms) before.offset = base_offset_;
   }

@@ -1,6 +1,6 @@
 // SegmentMap holds a log's segments by base offset. This header adds the common lookups. Kafka: LogSegments.
 //
-// Owned by the log and used on its shard. Modifying it requires the log's mutex. Readers must hold on to the
+// Owned by the log and used on the log's shard. Modifying the map requires the log's mutex. Readers must hold on to the
 // SegmentPtr, because the map can change at any suspension point.
 #pragma once
 

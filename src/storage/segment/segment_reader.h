@@ -15,10 +15,10 @@ class SegmentReader {
   // Reads [position, end) in blocks of about `block_bytes`. A larger batch is read as a block of its own.
   SegmentReader(runtime::FilePtr file, uint64_t position, uint64_t end, uint32_t block_bytes);
 
-  // Calls `visit(batch)` for each batch until it returns false, or until `should_yield(bytes)`, called between blocks
-  // with the bytes read in this call, returns true. Returns the bytes read, or 0 at the end. Blocks on disk I/O, so
-  // call it off the shard: several blocks then cost a single thread handoff, and each is processed while it is in the
-  // CPU cache.
+  // Calls `visit(batch)` for each batch, until `visit` returns false or `should_yield(bytes)` returns true.
+  // `should_yield` is called between blocks with the number of bytes read so far in this call. Returns the number of
+  // bytes read, or 0 at the end of the range. This function blocks on disk I/O, so call it off the shard: several
+  // blocks then cost a single thread handoff, and each block is processed while it is still in the CPU cache.
   template <class Visit, class ShouldYield>
   log_result<uint64_t> read_batches(Visit visit, ShouldYield should_yield);
 

@@ -1,4 +1,5 @@
-// SegmentTrust tracks which bytes of a segment this process has verified, and which it found to be corrupt.
+// SegmentIntegrity tracks which bytes of a segment this process has verified, and which bytes it has found to be
+// corrupt.
 //
 // Corrupt bytes are quarantined: they stay in the file but are never served. This state is kept only in memory, so
 // bytes are verified again after a restart. Owned by a Segment and used on its shard. See docs/internals/scrubbing.md.
@@ -13,8 +14,8 @@
 
 namespace moldau::storage {
 
-// Covers whole batches or their remnants. If the end of the file is missing, `begin` and `end` both equal the file
-// size.
+// A corrupt part of a segment, covering whole batches or their remnants. If the tail of the file is missing, `begin`
+// and `end` both equal the file size.
 struct CorruptRange {
   uint32_t begin = 0;  // file positions
   uint32_t end = 0;
@@ -50,7 +51,7 @@ class SegmentTrust {
   // Requires all bytes outside corrupt ranges to be verified again before they are read.
   void clear_verified() { verified_.truncate(0); }
   void clear_verified(uint32_t begin, uint32_t end) { verified_.remove(begin, end); }
-  // Also invalidates the last full scan. Call after the file was modified externally.
+  // Like clear_verified(), but also invalidates the last full scan. Call after the file was modified externally.
   void invalidate() {
     clear_verified();
     is_fully_scanned_ = false;

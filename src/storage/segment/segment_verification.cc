@@ -103,7 +103,8 @@ class SegmentVerifier {
     const LeaderEpoch epoch = options_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch);
     if (epoch == batch.leader_epoch) return;
     result_.layout.is_dense = false;
-    // Legacy batches and batches up-converted from them have no leader epoch. A bit flip cannot turn an epoch into -1.
+    // Ignore batches without a leader epoch, i.e. legacy batches and batches up-converted from them. This cannot hide a
+    // bit flip, which would not turn an epoch into -1.
     if (batch.leader_epoch != no_leader_epoch && ++epoch_mismatches_ == 1)
       first_epoch_mismatch_ = {at, at + static_cast<uint32_t>(batch.size_bytes()), batch.base_offset,
                                batch.next_offset(),
@@ -121,12 +122,13 @@ class SegmentVerifier {
     if (segment_->was_replaced() && stamp && (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) &&
         has_header_mismatch)
       result_.corrupt_ranges.clear();
-    // A single mismatch indicates a corrupt batch. A wrong epoch history, as in a log copied from another cluster,
-    // would cause many.
+    // A single leader epoch mismatch indicates a corrupt batch. A wrong epoch history, as in a log copied from another
+    // cluster, would cause many mismatches.
     if (result_.corrupt_ranges.empty() && expected_.header_crc == 0 && epoch_mismatches_ == 1 &&
         !MOLDAU_MUTANT("epochs-believed-without-manifest"))
       result_.corrupt_ranges.push_back(first_epoch_mismatch_);
-    // With offset gaps, there is no way to tell which batch changed, so quarantine the whole segment.
+    // The header CRC shows that some batch header changed. In a segment with offset gaps there is no way to tell which
+    // header, so quarantine the whole segment.
     if (result_.corrupt_ranges.empty() && (reaches_expected_end || !expected_.is_dense) && has_header_mismatch &&
         !MOLDAU_MUTANT("compacted-headers-believed"))
       result_.corrupt_ranges.push_back(
@@ -147,7 +149,8 @@ class SegmentVerifier {
     const int number = bytes.error().error_number;
     if (number != ENOENT && number != EIO) co_return fail(Error(bytes.error()));
     const bool is_needed = result_.size_bytes > 0 && kind != FileKind::transaction_index;
-    if (is_needed || number == EIO) index_error_of(kind) = number == ENOENT ? "it is missing" : bytes.error().message();
+    if (is_needed || number == EIO)
+      index_error_of(kind) = number == ENOENT ? "the index file is missing" : bytes.error().message();
     co_return Bytes{};
   }
 
@@ -160,8 +163,8 @@ class SegmentVerifier {
     co_return true;
   }
 
-  // Reads into block_. On EIO, reads the pages before the unreadable one. Returns 0 at end of file or if no page is
-  // readable.
+  // Reads into block_ and returns the number of bytes read. On EIO, reads only the pages before the first unreadable
+  // page. Returns 0 at end of file or if the first page is unreadable.
   task<log_result<size_t>> read_block(uint64_t at, uint64_t read_size) {
     block_.resize(read_size);
     is_unreadable_ = false;
@@ -180,7 +183,8 @@ class SegmentVerifier {
     co_return done;
   }
 
-  // Feeds `check` until it is done or detects corruption. Returns false if verification was canceled.
+  // Feeds the file to `batch_verifier` until the verifier is done or detects corruption. Returns false if verification
+  // was canceled.
   task<log_result<bool>> feed(BatchCheck& check) {
     bool needs_more = true;
     while (needs_more) {

@@ -1,10 +1,10 @@
 // Full verification of a segment: reads every byte, verifies every batch, and validates the indexes against the
 // batches.
 //
-// After a corrupt batch, the scan resumes at the next intact one. It first tries the end position in the corrupt
-// batch's header, and accepts it if a batch with the expected offset starts there. Otherwise it searches for the first
-// batch that has plausible offsets and a valid CRC, and is followed by another batch. Nothing is written. Runs on the
-// log's shard, and verifies one block at a time off the shard.
+// After a corrupt batch, the scan resumes at the next intact batch. The scan first tries the end position given by the
+// corrupt batch's header, and resumes there if a batch with the expected offset starts at that position. Otherwise it
+// searches for the first batch that has plausible offsets and a valid CRC, and is followed by another batch.
+// Verification writes nothing. It runs on the log's shard, and verifies one block at a time off the shard.
 #pragma once
 
 #include <functional>

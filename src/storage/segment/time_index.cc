@@ -40,7 +40,8 @@ task<io_result<>> TimeIndex::load_after_crash(std::string path) {
   MOLDAU_CO_TRY(uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
                   return load_be<int64_t>(at) == 0 && time_entry_offset(at) == 0;
                 }));
-  // An entry can span two pages, and the process may have been killed between writing them.
+  // Drop a torn last entry. An entry can span two pages, and the process may have been killed after writing only the
+  // first page.
   if (kept > 1) {
     MOLDAU_CO_TRY(const TimestampOffset before, co_await entry(path, kept - 2));
     MOLDAU_CO_TRY(const TimestampOffset last, co_await entry(path, kept - 1));

@@ -27,7 +27,7 @@ class TimeIndex {
   [[nodiscard]] IndexFile& file() { return file_; }
   [[nodiscard]] uint32_t entries() const { return file_.entries(); }
   [[nodiscard]] bool is_full(uint32_t index_bytes) const { return entries() + 1 >= index_bytes / entry_size; }
-  // (-1, base offset) when the index is empty.
+  // Returns (-1, base offset) if the index is empty.
   [[nodiscard]] TimestampOffset last_entry() const { return last_; }
 
   // Loads the entry count and the last entry. Returns false if the file fails the sanity check.

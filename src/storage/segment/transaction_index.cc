@@ -112,7 +112,8 @@ task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset)
   std::erase_if(unwritten_, [offset](const AbortedTransaction& aborted) { return aborted.last_offset >= offset; });
   for (size_t kept = 0; kept < all.size(); ++kept) {
     if (all[kept].last_offset < offset) continue;
-    // Update the digest only if it matched, so that a corrupt file is still detected.
+    // Update the digest only if it matched the entries before truncation. Otherwise truncation would make a corrupt
+    // index look valid.
     if (digest_ == digest_of(all)) digest_ = digest_of(std::span(all).first(kept));
     if (kept >= written) break;
     MOLDAU_CO_TRY(const FilePtr file, co_await open_if_exists(std::move(path)));

@@ -43,7 +43,7 @@ class TransactionIndex {
   void set_digest(AbortedDigest digest) { digest_ = digest; }
   [[nodiscard]] bool may_have_entries() const { return !digest_ || digest_->count > 0; }
 
-  // Whether the file may exist.
+  // False if the index file is known not to exist.
   [[nodiscard]] bool may_exist() const { return may_exist_; }
   [[nodiscard]] bool has_unwritten() const { return !unwritten_.empty(); }
   void set_may_exist() {
@@ -51,10 +51,10 @@ class TransactionIndex {
     digest_.reset();
   }
 
-  // The entry is visible to readers immediately. If the write fails, as on a full disk, the next append or
-  // prepare_flush() retries it.
+  // Appends an entry, which is visible to readers immediately. If the write fails, as on a full disk, the next append()
+  // or prepare_flush() retries the write.
   runtime::task<runtime::io_result<>> append(std::string path, AbortedTransaction aborted);
-  // Returns all entries up to the first that is torn or has an unknown version.
+  // Returns all entries, stopping at the first entry that is torn or has an unknown version.
   runtime::task<runtime::io_result<std::vector<AbortedTransaction>>> read_all(std::string path);
   // Like read_all(), but returns null if the entries do not match the digest.
   runtime::task<runtime::io_result<std::optional<std::vector<AbortedTransaction>>>> read_checked(std::string path);
@@ -64,7 +64,7 @@ class TransactionIndex {
   runtime::task<runtime::io_result<>> reset(std::string path);
   // Writes the buffered entries and returns the file for the caller to sync, or null if there is no file.
   runtime::task<runtime::io_result<runtime::FilePtr>> prepare_flush(std::string path);
-  // Opens the file, if there is one, and keeps it open (CachedFile::keep_open).
+  // Opens the file, if it exists, and pins it in the file cache (CachedFile::pin).
   runtime::task<runtime::io_result<>> keep_open(std::string path);
   void close() { slot_.close(); }
 

@@ -33,7 +33,8 @@ class VerifiedRanges {
  private:
   static constexpr size_t max_ranges = 64;
 
-  // If there are too many ranges, evicts the smallest that does not contain `kept`.
+  // Replaces all ranges with `sorted`. If there are too many, evicts the smallest ranges, except for the range that
+  // contains position `kept`.
   void assign(std::vector<Range> sorted, uint32_t kept);
 
   Range last_;                                  // the highest range

@@ -22,8 +22,8 @@ task<log_result<>> LogLoader::check_gaps() {
     const SegmentSummary* summary = manifest_entry(segment->base_offset());
     bool matches_manifest =
         summary != nullptr && summary != &manifest_->back() && summary->size_bytes == segment->size_bytes();
-    // The last listed segment may have grown since the manifest was written. If it is missing, only the gap shows
-    // whether records were lost.
+    // The last segment in the manifest may have grown since the manifest was written. If that segment's file is
+    // missing, an offset gap is the only evidence of data loss.
     if (matches_manifest && summary + 1 == &manifest_->back() && !MOLDAU_MUTANT("last-listed-segment-taken-for-empty"))
       matches_manifest = summary[1].size_bytes > 0 || log_.segments.contains(summary[1].base_offset);
     const bool was_recovered = !all_writes_survived() && next->base_offset() >= options.recovery_point;
@@ -55,8 +55,8 @@ bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
   if (summary != nullptr && summary->size_bytes > segment.size_bytes()) return true;
   const bool is_compacted = log_.config().is_compacted;
   if (segment.layout().is_dense && !is_compacted) return true;
-  // The roll itself may have been interrupted. If later segments contain batches, the gap may predate the crash, so
-  // keep them.
+  // The crash may have interrupted a roll, leaving only empty segments after the offset gap. If later segments contain
+  // batches, the gap may predate the crash, so those segments are kept.
   const bool is_last_with_records = std::all_of(log_.segments.upper_bound(segment.base_offset()), log_.segments.end(),
                                                 [](const auto& later) { return later.second->size_bytes() == 0; });
   return is_last_with_records && (!is_compacted || summary != nullptr || may_be_in_first_roll());
@@ -86,21 +86,26 @@ task<log_result<bool>> LogLoader::is_gap_corruption(SegmentPtr segment, Offset n
   const bool is_compacted = log_.config().is_compacted;
   if (!log_.options.keeps_manifest) co_return segment->layout().is_dense && !is_compacted;
   if (is_manifest_corrupt_) co_return true;
-  if (manifest_ && manifest_->empty()) co_return false;  // the gaps come from `moldau log salvage`
-  if (!is_compacted) co_return true;                     // false positive if it was once compacted
+  // An empty manifest means that `moldau log salvage` left the offset gaps.
+  if (manifest_ && manifest_->empty()) co_return false;
+  if (!is_compacted) co_return true;  // a false positive if the log used to be compacted
   const auto& manifest = manifest_ ? manifest_ : unsealed_manifest_;
-  if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();  // no seal: Kafka wrote this log
+  // Without a manifest, an offset gap is legitimate only if there is no seal either, which means that Apache Kafka
+  // wrote this log.
+  if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();
   const auto summary = std::ranges::find(*manifest, segment->base_offset(), &SegmentSummary::base_offset);
-  // A segment before the last listed one is absent from the manifest while it is being replaced.
+  // Compaction removes a segment from the manifest while replacing it, so an unlisted segment indicates corruption only
+  // if it follows the last listed segment.
   if (summary == manifest->end()) co_return manifest_ && segment->base_offset() > manifest->back().base_offset;
   if (manifest_) co_return true;
-  // An unsealed manifest still applies unless the log has rolled since, in which case Apache Kafka may have compacted
-  // it.
+  // Even without a valid seal, the manifest still applies unless the log has rolled since the manifest was written.
+  // After a roll, Apache Kafka may have compacted the log.
   const bool has_listed_size = summary + 1 != manifest->end() && summary->size_bytes == segment->size_bytes();
   if (log_.active().base_offset() <= manifest->back().base_offset && !MOLDAU_MUTANT("void-manifest-ignored"))
     co_return !has_listed_size || summary[1].base_offset < next_base;
-  // However, a backup copied over the log also restores its manifest, and leaves a gap before the newer segments. The
-  // two cases can be told apart because compaction rarely removes only the end of a segment.
+  // The log has rolled since the manifest was written. Either Apache Kafka compacted the segment, or a backup was
+  // copied over the log, restoring an old manifest and leaving an offset gap before the newer segments. Compaction
+  // rarely removes only the end of a segment, so a segment without internal gaps indicates a backup.
   if (has_listed_size || MOLDAU_MUTANT("older-manifest-believed")) co_return false;
   co_return co_await is_dense(std::move(segment));
 }

@@ -41,7 +41,8 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
   if (options.seal) check_end(end);
-  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end_file(held_));  // the seal records the loss
+  // Records were lost. The seal will track that loss from now on, so `moldau.end` is no longer needed.
+  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end_file(held_));
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
@@ -92,7 +93,7 @@ void LogLoader::set_offsets(Offset end) {
   log_.log_start = std::max(options.log_start_offset, log_.segments.begin()->first);
   const Offset durable_end = options.had_clean_shutdown ? end : std::min(options.recovery_point, end);
   // The indexes of the segment that ends at the recovery point were rebuilt or only partly flushed. Move the recovery
-  // point back so that this segment is flushed again with the next one. Otherwise a power loss could drop its
+  // point back so that the next flush covers this segment again. Otherwise a power loss could drop the segment's
   // transaction index entries after the recovery point has advanced.
   Offset recovery_point = durable_end;
   if (!options.had_clean_shutdown) {
@@ -102,7 +103,7 @@ void LogLoader::set_offsets(Offset end) {
   log_.durability.open_at(recovery_point, durable_end, options.now_ms());
 }
 
-// Corruption in an old segment does not prevent serving the rest of the log.
+// Reports corruption instead of failing, so that a corrupt old segment does not prevent serving the rest of the log.
 task<log_result<>> LogLoader::rebuild_producers(Offset end) {
   // Only Apache Kafka can shut down cleanly without leaving a producer snapshot.
   auto rebuilt = co_await log_.producers.rebuild(held_, end, log_.options.had_clean_shutdown && !log_.options.seal);
@@ -126,7 +127,8 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
     MOLDAU_CO_CHECK(co_await rebuild_producers(end));
   else if (log_.producers.is_snapshot_due())
     co_await log_.producers.write_interim_snapshot(held_);
-  // Producers may retry recovered batches whose responses were lost in the crash, so they must not expire yet.
+  // Producers may retry recovered batches whose responses were lost in the crash, so those producers must not expire
+  // yet.
   const int64_t now_ms = log_.options.expiry_now_ms();
   if (!log_.options.had_clean_shutdown)
     log_.producers.mark_seen_since(std::min(log_.options.recovery_point, log_.active().base_offset()), now_ms);
@@ -206,8 +208,9 @@ task<log_result<>> LogLoader::open_segments() {
   co_return co_await split_overflowed_segments();
 }
 
-// Segments are not scanned after a clean shutdown, so check those whose successor's base offset is too far away for a
-// relative index offset. They may have an offset overflow, which would make compaction fail.
+// Segments are not scanned after a clean shutdown, so an index offset overflow would go unnoticed and later make
+// compaction fail. Scan the segments that could overflow: those for which the next segment's base offset is beyond the
+// range of a 32-bit relative offset.
 task<log_result<>> LogLoader::split_overflowed_segments() {
   std::vector<SegmentPtr> candidates;
   for (auto at = log_.segments.begin(); log_.options.had_clean_shutdown && at != log_.segments.end(); ++at) {

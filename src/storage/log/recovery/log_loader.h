@@ -1,10 +1,10 @@
 // LogLoader loads a partition directory into a LogState when the log is opened.
 //
-// It follows the same steps in the same order as Kafka's LogLoader, so that each can open a directory left by the
-// other: clean up after interrupted deletion and compaction, open segments, recover unflushed segments, handle a log
-// start offset past the log end offset, and load leader epochs and producer state. Where Kafka would truncate corrupt
-// records that had been flushed, Moldau keeps them or sets them aside, and reports them. See
-// docs/internals/recovery.md.
+// It follows the same steps in the same order as Kafka's LogLoader, so that either broker can open a directory left by
+// the other: clean up after interrupted deletion and compaction, open segments, recover unflushed segments, handle a
+// log start offset past the log end offset, and load leader epochs and producer state. Where Kafka would truncate
+// corrupt records that had been flushed, Moldau reports the corruption and keeps the records, either in place or in a
+// `.damaged` file. See docs/internals/recovery.md.
 #pragma once
 
 #include <string>
@@ -39,20 +39,21 @@ class LogLoader {
   // `truncated`: an invalid tail and all later segments were removed. `overflowed`: recovery stopped at an index offset
   // overflow.
   enum class RecoveryOutcome : uint8_t { intact, truncated, overflowed };
-  // Recovers the segment starting at the batch boundary `from`. Batches below the producer state's end offset are not
-  // applied to it again.
+  // Recovers the segment starting at the batch boundary `from`. Batches that the producer state already reflects are
+  // not replayed.
   runtime::task<log_result<RecoveryOutcome>> recover(SegmentPtr segment, Segment::ResumePoint from);
   // log_gaps.cc: offset gaps between segments. `end` is the offset after the last record of `segment`.
   runtime::task<log_result<>> check_gaps();
   [[nodiscard]] bool is_torn_at(Segment& segment, Offset end) const;
   runtime::task<log_result<bool>> is_gap_corruption(SegmentPtr segment, Offset next_base);
-  // The first manifest is written after the second segment is created.
+  // Whether the crash may have interrupted the log's first roll. A missing manifest is then expected, because the first
+  // manifest is written only after the second segment is created.
   [[nodiscard]] bool may_be_in_first_roll() const;
   // log_tail_recovery.cc: recovery after a process crash without a reboot. Reads only the tail of the last segment.
   runtime::task<log_result<>> recover_after_process_crash();
   runtime::task<log_result<RecoveryOutcome>> recover_tail(SegmentPtr last);
   runtime::task<log_result<Segment::ResumePoint>> scan_headers(SegmentPtr last, Segment::ResumePoint from);
-  // log_seal_check.cc: validates the files against the manifest and the seal.
+  // log_seal_check.cc: validates the files against the manifest (segment list) and the seal (integrity checkpoint).
   runtime::task<log_result<>> read_manifest();
   runtime::task<log_result<>> read_end_file();
   runtime::task<log_result<>> check_segments();
@@ -70,7 +71,7 @@ class LogLoader {
   void check_end(Offset end);
   runtime::task<log_result<>> refresh_manifest();
   [[nodiscard]] const SegmentSummary* manifest_entry(Offset base_offset) const;
-  // Whether every write of the previous run survived, on disk or in the page cache.
+  // Whether every write from before the restart survived, on disk or in the page cache.
   [[nodiscard]] bool all_writes_survived() const {
     return log_.options.had_clean_shutdown || log_.options.crashed_without_reboot;
   }
@@ -106,12 +107,13 @@ class LogLoader {
   std::vector<std::string> other_files_;                          // names of non-segment files
   std::vector<SegmentFileName> files_;                            // live files, sorted by base offset
   std::optional<std::vector<SegmentSummary>> manifest_;           // null if there is no trusted manifest
-  std::optional<std::vector<SegmentSummary>> unsealed_manifest_;  // no seal ties it to the previous run
-  Offset recorded_end_{0};                                        // from `moldau.end`
-  Offset written_end_{0};                                         // the previous run wrote at least up to here
-  std::optional<Offset> recover_from_;                            // set if data derived from the records is corrupt
-  Offset found_end_ = no_offset;                                  // cached log end offset after a clean shutdown
-  bool has_epochs_ = false;                                       // the leader epoch checkpoint was readable
+  std::optional<std::vector<SegmentSummary>> unsealed_manifest_;  // a manifest found without a valid seal
+  Offset recorded_end_{0};                                        // log end offset read from `moldau.end`
+  Offset written_end_{0};                                         // minimum log end offset before the restart
+  // Where recovery must start because data derived from the records, such as an index, is corrupt.
+  std::optional<Offset> recover_from_;
+  Offset found_end_ = no_offset;  // cached log end offset after a clean shutdown
+  bool has_epochs_ = false;       // the leader epoch checkpoint was readable
   bool is_manifest_stale_ = false;
   bool is_manifest_corrupt_ = false;
 };

@@ -107,8 +107,8 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover(SegmentPtr segme
 
   if (next < flushed_below) {
     report_corruption(
-        fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}), although the log was flushed "
-                    "up to offset {}; they are set aside",
+        fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}), although the log was flushed up "
+                    "to offset {}; moving the unreadable bytes to a .damaged file",
                     size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, reason, flushed_below),
         {.is_incomplete = true});
     MOLDAU_CO_CHECK(co_await set_aside(segment, valid_bytes));
@@ -172,7 +172,8 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
   for (auto at = log_.segments.upper_bound(base_offset); at != log_.segments.end(); ++at) dropped.push_back(at->second);
   for (const SegmentPtr& segment : dropped) {
     if (keep_copies && segment->size_bytes() > 0) {
-      report_corruption(fmt::format("{} follows unreadable records; it is set aside", segment->path(FileKind::log)));
+      report_corruption(fmt::format("{} follows unreadable records; moving its contents to a .damaged file",
+                                    segment->path(FileKind::log)));
       MOLDAU_CO_CHECK(co_await set_aside(segment, 0));
     } else if (segment->size_bytes() > 0) {
       log_warning("{}: deleting {} bytes that follow a torn segment", segment->path(FileKind::log),

@@ -43,7 +43,7 @@ task<log_result<>> LogLoader::rewrite(SegmentPtr segment) {
   }
   segment->close_files();
   MOLDAU_CO_CHECK(co_await log_.files().rename(new_path, path));
-  // Recovery rebuilt the indexes, but their on-disk state is unknown too.
+  // Recovery rebuilt the indexes, but they may not be on disk either, so sync them too.
   MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await segment->prepare_flush(log_.config()));
   for (const FilePtr& file : unsynced) MOLDAU_CO_CHECK(co_await file->sync());
   co_return log_result<>{};

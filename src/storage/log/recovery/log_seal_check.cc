@@ -1,5 +1,6 @@
-// Validates a log against its manifest and seal (seal.h) at startup. Data that can be derived from the records is
-// rebuilt. Anything that only another replica can restore is recorded as corruption. See docs/internals/corruption.md.
+// Validates a log at startup against its manifest (segment list) and seal (integrity checkpoint); see seal.h. Data that
+// can be derived from the records is rebuilt. Anything that only another replica can restore is recorded as corruption.
+// See docs/internals/corruption.md.
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -68,7 +69,8 @@ task<log_result<>> LogLoader::check_segments() {
     const bool matches_seal = was_clean && options.seal && options.seal->active.base_offset == segment->base_offset() &&
                               options.seal->active.size_bytes == segment->size_bytes();
     const SegmentSummary* summary = matches_seal ? &options.seal->active : manifest_entry(segment->base_offset());
-    // After a power loss, recovery reads all unflushed segments and also rebuilds the indexes of the preceding one.
+    // After a power loss, recovery reads all unflushed segments and also rebuilds the indexes of the last flushed
+    // segment.
     const Offset limit = next == nullptr ? Offset(INT64_MAX) : next->base_offset();
     const bool may_be_torn = !all_writes_survived() && limit > options.recovery_point;
     const bool may_have_grown =
@@ -86,8 +88,8 @@ task<log_result<>> LogLoader::check_segments() {
   if (!manifest_ || is_manifest_corrupt_) check_without_manifest();
   if (was_clean && options.seal) MOLDAU_CO_CHECK(co_await check_sealed_end());
   if (!recover_from_) co_return log_result<>{};
-  // Recovery starts with the segment before the recovery point. Remember the old recovery point, so that flushed data
-  // is not mistaken for a torn tail.
+  // Force recovery by lowering the recovery point; recovery starts with the segment that contains the offset just below
+  // it. Remember the old recovery point, so that flushed data is not mistaken for a torn tail.
   written_end_ = std::max(written_end_, options.recovery_point);
   options.recovery_point = std::min(options.recovery_point, *recover_from_ + 1);
   options.had_clean_shutdown = options.crashed_without_reboot = false;
@@ -100,8 +102,9 @@ void LogLoader::apply_layout(Segment& segment, const SegmentSummary* summary, bo
     segment.expect_max_timestamp(summary->max_timestamp_ms);
     return;
   }
-  // The manifest records a gap before the gap is written, but a power loss can undo that update. After a clean
-  // shutdown, the segment would match the seal unless it had been replaced externally.
+  // Determine whether the segment is still known to be free of offset gaps. That is unknown for a compacted log after a
+  // power loss, which can undo the manifest update that precedes each gap. It is also unknown after a clean shutdown,
+  // because a segment that does not match the seal must then have been replaced externally.
   const LogOptions& options = log_.options;
   if (!options.seal || options.had_clean_shutdown || (!options.crashed_without_reboot && log_.config().is_compacted))
     return;
@@ -143,9 +146,11 @@ void LogLoader::report_missing_segments() {
   }
 }
 
-// Gaps between segments are detected by check_gaps().
+// Detects missing leading segments when there is no usable manifest. Offset gaps between segments are detected by
+// check_gaps().
 void LogLoader::check_without_manifest() {
-  // Retention truncates the leader epoch history before deleting segments, so an earlier entry indicates lost segments.
+  // Retention truncates the leader epoch history before deleting segments, so an epoch entry below the first segment
+  // indicates lost segments.
   const Offset first = log_.segments.begin()->first;
   if (const auto earliest = log_.epochs.earliest();
       earliest && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
@@ -158,7 +163,8 @@ void LogLoader::check_without_manifest() {
         {.from = first});
 }
 
-// After a clean shutdown, the log end offset is found by scanning batch headers from the last index entry.
+// After a clean shutdown, checks the active segment and the log end offset against the seal. The log end offset is
+// found by scanning batch headers from the last index entry.
 task<log_result<>> LogLoader::check_sealed_end() {
   const SegmentSummary& sealed = log_.options.seal->active;
   Segment& last = log_.active();
@@ -184,7 +190,8 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   // Compaction removes batches, so the leader epoch history cannot always be rebuilt exactly.
   const bool can_match_seal =
       has_epochs_ || std::ranges::all_of(log_.segments, [](const auto& at) { return at.second->layout().is_dense; });
-  // An older copy of a segment may hold records that were truncated since.
+  // Also compare the epochs with the batches after a forced recovery: a segment may have been replaced by an older copy
+  // that holds records that were later truncated.
   if (!is_sealed || (recover_from_ && !MOLDAU_MUTANT("epochs-of-older-segment-believed"))) {
     // The epoch history is truncated as soon as the log start offset advances, but a crash can revert that offset.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
@@ -192,7 +199,8 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
     MOLDAU_CO_TRY(const std::optional<Offset> mismatch, co_await find_epoch_mismatch(end));
     if (mismatch) {
-      // If the epoch history matches the seal, the batches are wrong. If it may have changed since, either could be.
+      // If the leader epoch history matches the seal, the batches are wrong. If the history may have changed after the
+      // seal was written, either the history or the batches could be wrong.
       const bool is_in_doubt = is_sealed || (seal && has_epochs_ && !log_.options.had_clean_shutdown);
       report_corruption(fmt::format("{} does not match the record batches starting at offset {}; rebuilding it",
                                     leader_epoch_file, *mismatch),
@@ -258,11 +266,11 @@ task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
 void LogLoader::check_end(Offset end) {
   const LogSeal& seal = *log_.options.seal;
   if (seal.corruption.is_corrupt())
-    report_corruption("corruption detected by the previous run has not been repaired yet", seal.corruption);
+    report_corruption("corruption detected before the restart has not been repaired yet", seal.corruption);
   if (MOLDAU_MUTANT("short-log-taken-for-clean")) return;
   const LeaderEpoch epoch = log_.epochs.epoch_of(std::min(end, seal.high_watermark) - 1).value_or(no_leader_epoch);
   if (seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch) {
-    log_.options.high_watermark = Offset(0);  // an unclean leader election has since replaced these records
+    log_.options.high_watermark = Offset(0);  // an unclean leader election has replaced the committed records
   } else if (end < seal.high_watermark || (epoch != no_leader_epoch && epoch < seal.committed_epoch)) {
     report_corruption(
         fmt::format("committed records are missing: the log end offset is {}, and the high watermark was {}", end,
@@ -275,12 +283,15 @@ void LogLoader::check_end(Offset end) {
         {.is_incomplete = true});
 }
 
-// A log with one segment and no aborted transactions needs no manifest until it rolls or gains a gap.
+// A log with one segment and no aborted transactions needs no manifest until it rolls or an append leaves an offset
+// gap.
 task<log_result<>> LogLoader::refresh_manifest() {
   log_.listed_aborted = log_.active().summary().aborted;
-  // Until the seal records the corruption, the old manifest (or its absence) is the only evidence for the next startup.
+  // Do not rewrite the manifest yet. Until the seal records the corruption, the old manifest (or its absence) is the
+  // only evidence from which the next startup can detect the corruption again.
   if (log_.corruption.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-damage")) {
-    // The new seal must not make an unsealed manifest trusted. Empty the file so that it cannot justify any gap.
+    // The next seal would make this untrusted manifest look trusted. Empty the file so that it cannot make any offset
+    // gap appear legitimate.
     if (unsealed_manifest_)
       MOLDAU_CO_CHECK(
           co_await log_.open_file(fmt::format("{}/{}", log_.directory(), manifest_file), runtime::OpenMode::truncate));

@@ -52,7 +52,7 @@ struct SealedLog {
     EXPECT_TRUE(now(log().close()));
     world.log.reset();
   }
-  // The seal is older than the last batches.
+  // Simulates a process crash that leaves a seal written before the last batches were committed.
   void kill() {
     seal = log().seal();
     seal.high_watermark = Offset(18);
@@ -132,7 +132,7 @@ TEST(LogSeal, short_log_is_incomplete_until_caught_up) {
 
   sealed.stop();
   sealed.open(true);
-  EXPECT_TRUE(sealed.log().corruption().is_incomplete) << "a restart does not repair it";
+  EXPECT_TRUE(sealed.log().corruption().is_incomplete) << "a restart must not clear the incomplete flag";
 }
 
 TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
@@ -146,7 +146,7 @@ TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
         sealed.file(base).resize(sealed.batch_bytes);
       sealed.open(false);
       ASSERT_EQ(sealed.log().corruption().from, Offset(base));
-      EXPECT_NE(sealed.error_at(base + 4), ErrorCode::none) << "a reader skips records";
+      EXPECT_NE(sealed.error_at(base + 4), ErrorCode::none) << "the read silently skipped missing records";
 
       ASSERT_TRUE(now(sealed.log().truncate_corruption(LeaderEpoch(4))));
       EXPECT_LE(sealed.log().log_end_offset(), Offset(base));
@@ -372,14 +372,15 @@ TEST(LogSeal, truncation_does_not_rebuild_producer_state_from_corrupt_batches) {
     for (const bool is_quarantined : {true, false}) {
       SCOPED_TRACE(fmt::format("byte {}, quarantined: {}", byte, is_quarantined));
       SealedLog sealed;
-      sealed.abort_transaction();  // at 24 and 25, with the marker at 26
+      sealed.abort_transaction();  // records at offsets 24 and 25, abort marker at 26
       sealed.log().update_high_watermark(Offset(26));
       sealed.stop();
       sealed.open(true);
       sealed.flip(16, 4, byte, 0x10);
       if (is_quarantined) ASSERT_EQ(sealed.error_at(24), ErrorCode::corrupt_message);
       ASSERT_TRUE(now(sealed.log().truncate_to(Offset(26), LeaderEpoch(4))));
-      // Otherwise the refetched marker would complete a transaction that the producer state never saw begin.
+      // The corrupt batch must be either truncated or reported. Otherwise the refetched marker would complete a
+      // transaction that the producer state never saw begin.
       if (sealed.log().log_end_offset() <= Offset(24)) continue;
       EXPECT_EQ(sealed.log().corruption().from, Offset(16));
       EXPECT_FALSE(sealed.world.environment.disk.files.contains(sealed.path(26, FileKind::producer_snapshot)));
@@ -392,7 +393,7 @@ TEST(LogSeal, corruption_does_not_hide_sole_producer_after_crash) {
     for (const bool is_before_start : {true, false}) {
       SCOPED_TRACE(fmt::format("byte {}, before startup: {}", byte, is_before_start));
       SealedLog sealed;
-      sealed.begin_transaction();  // at 24
+      sealed.begin_transaction();  // at offset 24
       for (int i = 0; i < 200; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
       sealed.kill();
       if (is_before_start) sealed.flip(16, 4, byte, 0x80);
@@ -510,13 +511,13 @@ TEST(LogSeal, manifest_detects_loss_in_compacted_log_without_seal) {
     sealed.world.config.is_compacted = true;
     sealed.stop();
     sealed.file(8).erase(sealed.file(8).begin(), sealed.file(8).begin() + static_cast<ptrdiff_t>(sealed.batch_bytes));
-    sealed.file(8).resize(sealed.batch_bytes);  // with gaps on both sides, as compaction might have left it
+    sealed.file(8).resize(sealed.batch_bytes);  // leave offset gaps on both sides, as compaction might
     if (is_deleted) ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
     for (int start = 0; start < 2; ++start) {
       LogOptions options = sealed.options();
       options.seal.reset();
       sealed.world.open(std::move(options));
-      EXPECT_EQ(sealed.log().corruption().from, Offset(is_deleted ? 0 : 8)) << "start " << start;
+      EXPECT_EQ(sealed.log().corruption().from, Offset(is_deleted ? 0 : 8)) << "startup " << start;
       sealed.world.crash();
     }
   }
@@ -556,7 +557,7 @@ TEST(LogSeal, detects_gap_left_by_backup_copied_over_log) {
   enum Start { sealed_cleanly, without_seal, after_power_loss };
   for (const bool is_compacted : {false, true})
     for (const Start start : {sealed_cleanly, without_seal, after_power_loss}) {
-      SCOPED_TRACE(fmt::format("compacted: {}, start: {}", is_compacted, int{start}));
+      SCOPED_TRACE(fmt::format("compacted: {}, startup mode: {}", is_compacted, int{start}));
       SealedLog sealed;
       const auto backup =
           std::pair(sealed.file(16), sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest"));

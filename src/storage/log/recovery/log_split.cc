@@ -1,9 +1,10 @@
 // When a log is opened, segments whose offsets overflow the 32-bit relative index offset are split. Compaction in Kafka
 // before 2.0 could create such segments (KAFKA-6264). Records are copied unchanged.
 //
-// The steps are the same as for compaction, so a crash at any point leaves either the old segment or all the new ones.
-// Each piece is written as `.cleaned`, and the pieces are renamed to `.swap` from last to first. Then the old segment
-// is deleted and the pieces are renamed into place (see remove_temp_files in log_temp_files.cc).
+// The steps are the same as for compaction, so a crash at any point leaves either the old segment or all the new
+// segments. Each new segment is written as `.cleaned`, and the new segments are renamed to `.swap` from last to first.
+// Then the old segment is deleted and the new segments are renamed into place (see remove_temp_files in
+// log_temp_files.cc).
 #include <algorithm>
 #include <cerrno>
 
@@ -52,7 +53,7 @@ task<log_result<std::vector<LogLoader::Piece>>> LogLoader::pieces_of(SegmentPtr 
     }
     pieces.back().end = static_cast<uint32_t>(scanner.next_position());
   }
-  // Unreadable trailing bytes stay in the last piece, where recovery deals with them.
+  // Unreadable trailing bytes stay in the last new segment, where recovery handles them.
   if (!pieces.empty()) pieces.back().end = segment->size_bytes();
   co_return pieces;
 }
@@ -115,7 +116,7 @@ task<log_result<>> LogLoader::split(SegmentPtr segment) {
     if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
   }
 
-  Offset end(INT64_MAX);  // base offset of the following piece
+  Offset end(INT64_MAX);  // base offset of the following new segment
   for (const Piece& piece : pieces) {
     SegmentPtr new_segment = log_.make_segment(piece.base_offset);
     MOLDAU_CO_CHECK(co_await new_segment->open_existing());

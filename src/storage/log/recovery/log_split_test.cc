@@ -85,7 +85,8 @@ TEST_F(SplitLog, splits_after_clean_shutdown_if_next_base_offset_overflows) {
   ASSERT_TRUE(cleaned) << cleaned.error().message;
   EXPECT_TRUE(cleaned->is_finished);
   EXPECT_EQ(bases(), (std::vector<int64_t>{0, overflow_offset, 6 * overflow_offset}));
-  EXPECT_EQ(world_.log->segments()[0].size_bytes, 0U) << "its record has the same key as the later ones";
+  EXPECT_EQ(world_.log->segments()[0].size_bytes, 0U)
+      << "the first segment's record is superseded by later records with the same key";
 }
 
 TEST_F(SplitLog, does_not_split_segment_without_overflow) {
@@ -97,7 +98,7 @@ TEST_F(SplitLog, does_not_split_segment_without_overflow) {
   expect_intact({0, 6 * overflow_offset}, 6 * overflow_offset + 1);
 }
 
-TEST_F(SplitLog, batch_straddling_limit_moves_to_next_segment) {
+TEST_F(SplitLog, batch_straddling_index_offset_limit_moves_to_next_segment) {
   put({batch_at_offset(3), batch_at_offset(overflow_offset - 1, 2)});
   world_.open();
   expect_intact({0, overflow_offset - 1}, overflow_offset + 1);
@@ -137,7 +138,7 @@ TEST_F(SplitLog, offset_belonging_to_another_segment_is_corruption) {
   EXPECT_NE(opened.error().message.find("belongs to another segment"), std::string::npos) << opened.error().message;
 }
 
-TEST_F(SplitLog, truncates_torn_tail_of_last_piece) {
+TEST_F(SplitLog, truncates_torn_tail_of_last_split_segment) {
   put({batch_at_offset(0), batch_at_offset(overflow_offset), batch_at_offset(overflow_offset + 1)});
   const size_t valid_bytes = bytes_.size() - batch_at_offset(overflow_offset + 1).size();
   put_file(world_, "00000000000000000000.log", Bytes(bytes_.begin(), bytes_.end() - 1));

@@ -18,7 +18,7 @@ static constexpr uint64_t verified_tail_bytes = 4096;
 
 task<log_result<>> LogLoader::recover_after_process_crash() {
   const SegmentPtr last = log_.segments.rbegin()->second;
-  // These segments are flushed at the next roll, so their indexes must be loaded.
+  // Unflushed closed segments are flushed at the next roll, so their indexes must be loaded.
   const Offset first_unflushed = std::max(log_.options.recovery_point - 1, Offset(0));
   for (const SegmentPtr& segment : segments_between(log_.segments, first_unflushed, last->base_offset()))
     MOLDAU_CO_CHECK(co_await segment->load_indexes());
@@ -56,7 +56,8 @@ task<log_result<LogLoader::RecoveryOutcome>> LogLoader::recover_tail(SegmentPtr 
   ++report_.segments_recovered;
   MOLDAU_CO_TRY(const Segment::ResumePoint scanned, co_await scan_headers(last, indexed));
   report_.bytes_checked = last->size_bytes() - scanned.position;
-  // Record the range even if no producer was found: corruption may be hiding the only one.
+  // Record the unverified offset range even if no producer was found, because a corrupt header may hide the log's only
+  // producer.
   if (log_.options.keeps_manifest && !(log_.producers.is_empty() && MOLDAU_MUTANT("damage-hides-the-only-producer"))) {
     log_.unverified_replay_start = producer_state_end;
     log_.unverified_replay_end = scanned.base_offset;

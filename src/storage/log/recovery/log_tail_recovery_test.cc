@@ -1,5 +1,6 @@
-// Kills the process after varying numbers of disk changes and checks that tail recovery yields the same state as full
-// recovery. Then simulates a power loss and checks that everything flushed since survives with correct indexes.
+// Kills the process after varying numbers of disk modifications and checks that tail recovery yields the same state as
+// full recovery. Then simulates a power loss and checks that everything flushed after the recovery survives with
+// correct indexes.
 #include "base/log.h"
 #include "base/rounds_for_test.h"
 #include "storage/changes_for_test.h"
@@ -137,8 +138,8 @@ bool compare(uint64_t seed, int changes, int& tail_recoveries) {
       continue;
     }
     EXPECT_EQ(found.description, fully_recovered.description);
-    // Compaction can index aborted transactions whose records were removed. Full recovery misses those, or starts them
-    // at the first remaining record.
+    // Compaction can keep index entries for aborted transactions whose records it removed. Full recovery either omits
+    // such a transaction or reports its first remaining record as its first offset.
     for (const AbortedTransaction& transaction : fully_recovered.aborted) {
       const auto is_same = [&transaction](const AbortedTransaction& other) {
         return other.producer_id == transaction.producer_id && other.last_offset == transaction.last_offset &&
@@ -160,7 +161,7 @@ bool compare(uint64_t seed, int changes, int& tail_recoveries) {
   return true;
 }
 
-TEST(LogKill, tail_recovery_matches_full_recovery) {
+TEST(LogTailRecovery, tail_recovery_matches_full_recovery) {
   const LogLevel level = log_level();
   set_log_level(LogLevel::off);
   constexpr int changes_between_kills = has_sanitizer ? 90 : 9;

@@ -59,8 +59,8 @@ task<log_result<>> LogLoader::remove_temp_files() {
   co_return log_result<>{};
 }
 
-// Completes interrupted swaps. The compaction output is fully written, so delete the segments it covers and rename it
-// into place.
+// Completes interrupted swaps. Each `.swap` segment is fully written, so delete the segments that it replaces and
+// rename it into place.
 task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& swaps) {
   runtime::FileSystem& files = log_.files();
   Offset first(INT64_MAX);
@@ -79,7 +79,7 @@ task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& s
       else
         next = scanner.header().next_offset();
     }
-    // Without the output's end offset, we cannot tell which segments it replaces.
+    // A batch in a newer format hides the `.swap` segment's end offset, so we cannot tell which segments to replace.
     if (const NewerBatch* newer = step == ScanStep::corrupt ? scanner.newer_batch(next) : nullptr)
       co_return fail(newer_format_error(path(name), *newer));
     last = std::max(last, next);
