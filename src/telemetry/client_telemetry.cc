@@ -19,7 +19,7 @@ bool has_elapsed(const std::optional<int64_t>& last_ms, int32_t interval_ms, int
   return !last_ms || now_ms - *last_ms >= interval_ms;
 }
 
-// Prometheus rejects invalid UTF-8.
+// Replaces non-ASCII bytes with '?', because Prometheus rejects invalid UTF-8.
 std::string ascii(std::string text) {
   std::ranges::replace_if(text, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }, '?');
   return text;
@@ -62,7 +62,7 @@ void ClientTelemetry::evict_idle(int64_t now_ms) {
   for (auto it = instances_.end(); it != instances_.begin();) {
     --it;
     const int64_t idle_ms = now_ms - it->last_seen_ms;
-    if (idle_ms <= min_expiration_ms) return;  // the rest were seen more recently
+    if (idle_ms <= min_expiration_ms) return;  // the remaining clients were seen more recently
     if (idle_ms <= it->push_interval_ms * expiration_intervals) continue;
     const auto idle = it++;
     evict(idle);

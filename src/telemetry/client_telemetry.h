@@ -1,8 +1,9 @@
-// ClientTelemetry: stores the metrics that clients push (KIP-714) until they stop reporting.
+// ClientTelemetry: stores the metrics that each client pushes (KIP-714) until that client stops reporting.
 //
-// A client fetches its subscription, which specifies the metrics to send and the push interval. It then pushes them,
-// and /metrics exposes each client's latest values. Owned by the broker and used on shard 0. The limits match Apache
-// Kafka's, plus a limit on the number of metrics, because each becomes a Prometheus series.
+// A client fetches its subscription, which specifies the metrics to send and the push interval. The client then pushes
+// those metrics periodically, and /metrics exposes each client's latest values. Owned by the broker and used only on
+// shard 0. The limits match Apache Kafka's, plus a limit on the number of metrics, because each metric becomes a
+// Prometheus series.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ namespace moldau::telemetry {
 
 struct Limits {
   int32_t max_push_bytes = 1'048'576;   // telemetry.max.bytes
-  size_t max_clients = 16'384;          // the least recently seen are evicted
+  size_t max_clients = 16'384;          // beyond this, the least recently seen client is evicted
   size_t max_metrics = 50'000;          // across all clients
   size_t max_metrics_bytes = 32 << 20;  // across all clients, as returned by collect()
 
@@ -41,8 +42,8 @@ class ClientTelemetry {
  public:
   explicit ClientTelemetry(Limits limits) : limits_(limits) {}
 
-  // Handles GetTelemetrySubscriptions. `client` must have an instance id, its own or a newly assigned one. Returns
-  // THROTTLING_QUOTA_EXCEEDED if the push interval has not elapsed and the subscription is unchanged.
+  // Handles GetTelemetrySubscriptions. `client.instance_id` must be set, either from the request or newly assigned.
+  // Returns THROTTLING_QUOTA_EXCEEDED if the push interval has not elapsed and the subscription is unchanged.
   [[nodiscard]] protocol::GetTelemetrySubscriptionsResponse get_subscriptions(const Client& client,
                                                                               const metadata::MetadataImage& image,
                                                                               int64_t now_ms);

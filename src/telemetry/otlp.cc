@@ -72,7 +72,7 @@ std::string value_to_string(pbf_reader value) {
 }
 
 void add_label(pbf_reader attribute, MetricLabels& labels) {
-  if (labels.size() > max_labels) return;  // the metric is dropped
+  if (labels.size() > max_labels) return;  // add_point() will drop the metric anyway
   std::string name = identifier(string_field(attribute, 1));
   if (name.empty()) return;
   if (name.front() >= '0' && name.front() <= '9') name.insert(0, "_");
@@ -93,7 +93,8 @@ class Decoder {
   explicit Decoder(size_t limit) : limit_(limit) {}
 
   void add(pbf_reader metric) {
-    // A truncated name still exceeds the limit.
+    // Truncate the name to bound the cost of copying it. A truncated name still exceeds max_text_bytes, so the metric
+    // is dropped.
     const std::string name = string_field(metric, 1).substr(0, 2 * max_text_bytes);
     while (metric.next()) {
       switch (metric.tag_and_type()) {

@@ -17,7 +17,7 @@ struct ReportedMetric {
 
 struct Report {
   std::vector<ReportedMetric> metrics;
-  size_t dropped = 0;  // over a limit, or of a type that Kafka clients do not send
+  size_t dropped = 0;  // metrics dropped because of a limit or an unsupported type
 };
 
 }  // namespace moldau::telemetry

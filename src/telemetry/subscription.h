@@ -1,5 +1,5 @@
-// Computes a client's metrics subscription (KIP-714) from the client-metrics config resources whose `match` it
-// satisfies.
+// Computes a client's metrics subscription (KIP-714) by merging all client-metrics config resources whose `match`
+// conditions the client satisfies.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace moldau::telemetry {
 inline constexpr size_t max_client_text_bytes = 255;
 
 struct Client {
-  Uuid instance_id;  // unique per client start
+  Uuid instance_id;  // changes each time the client restarts
   std::string client_id;
   std::string software_name;
   std::string software_version;
@@ -24,8 +24,8 @@ struct Client {
 };
 
 struct Subscription {
-  int32_t id = 0;                    // differs for each client and each set of metrics
-  std::vector<std::string> metrics;  // name prefixes; just "*": all; empty: none
+  int32_t id = 0;                    // a hash of the client instance id, metrics and push interval
+  std::vector<std::string> metrics;  // metric name prefixes; {"*"} selects all metrics, and empty selects none
   int32_t push_interval_ms = 300'000;
 };
 
