@@ -66,9 +66,10 @@ int64_t DeadLetterReader::unread() const {
   return count;
 }
 
-// Any producer can write to a dead-letter topic, and a stray record must not block the dead letters after it. In any
-// other topic, such a record means that the user specified the wrong topic. If the topic config cannot be read, for
-// example without DescribeConfigs permission, the topic name decides.
+// Whether records that are not valid dead letters may be skipped. Any producer can write to a dead-letter topic, and
+// such a record must not block the dead letters after it. In a regular topic, however, the record means that the user
+// specified the wrong topic, which is an error. If the topic config cannot be read (for example, without
+// DescribeConfigs permission), the topic is classified by its name prefix.
 task<bool> DeadLetterReader::may_skip_strays() {
   if (!is_dead_letter_topic_) {
     const std::string name(client::dead_letter_enable_config);

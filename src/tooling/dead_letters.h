@@ -10,14 +10,15 @@
 
 namespace moldau::tooling {
 
-// Reads a dead-letter topic up to its end offsets at the time of begin().
+// Reads a dead-letter topic up to the end offsets that it had when begin() was called.
 class DeadLetterReader {
  public:
   // `options` limit the fetch size; the isolation level is always read_committed.
   DeadLetterReader(client::Cluster& cluster, std::string topic, client::FetchOptions options)
       : cluster_(cluster), topic_(std::move(topic)), fetcher_(cluster, committed_only(options)) {}
 
-  // Skips dead letters that were already resent, unless `from_beginning` is set.
+  // Looks up the offsets to read; call this before read(). Starts after the dead letters that were already resent,
+  // unless `from_beginning` is set.
   client::task<client::client_result<>> begin(bool from_beginning);
   // Returns the next dead letters. The result is empty at the end of the topic, or if none were found before the
   // environment's uptime reached `deadline_ms`.

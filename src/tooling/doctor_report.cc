@@ -54,7 +54,7 @@ boost::json::object to_json(const ClusterSnapshot& snapshot, const Finding& find
   return json;
 }
 
-// Totals over the partitions of a schedule topic whose leaders responded.
+// Pending record counts of a schedule topic, summed over the partitions whose leaders responded.
 struct PendingRecordCounts {
   int64_t count = 0;
   int64_t due_count = 0;

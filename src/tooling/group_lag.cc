@@ -16,7 +16,7 @@ constexpr int fetch_rounds = 20;
 
 // Sets age_ms of each partition from the timestamp of the record at the committed offset.
 task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
-  // The broker returns at least one full batch regardless of the limit (KIP-74).
+  // A 1-byte limit fetches just one batch: the broker returns the first batch even if it exceeds the limit (KIP-74).
   client::Fetcher fetcher(cluster, client::for_preview({.partition_max_bytes = 1, .first_record_only = true}, 0));
   std::map<client::TopicPartition, PartitionLag*> pending;
   for (PartitionLag& lag : lags) {
@@ -32,7 +32,7 @@ task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionL
       const auto it = pending.find(entry.partition);
       if (it == pending.end()) continue;
       const bool is_at_end = entry.next_offset >= it->second->end;
-      if (entry.records.empty() && !entry.error && !is_at_end) continue;  // control records, or nothing yet
+      if (entry.records.empty() && !entry.error && !is_at_end) continue;  // no data records fetched yet
       if (!entry.records.empty() && entry.records.front().timestamp_ms >= 0)
         it->second->age_ms = std::max<int64_t>(0, now_ms - entry.records.front().timestamp_ms);
       else if (entry.records.empty() && !entry.error)
@@ -53,7 +53,8 @@ task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescripti
   for (PartitionLag& lag : lags) {
     const auto it = found.find(lag.partition);
     if (it == found.end()) continue;
-    // The partition leader learns of an offset reset only when the next member fetches.
+    // The partition leader learns of an offset reset only when a member next fetches. Until then, it reports stale
+    // in-flight records, which are ignored here.
     const auto& ranges = it->second.ranges;
     const bool is_stale = group.members.empty() && !ranges.empty() && ranges.front().first_offset != lag.committed;
     lag.in_flight = is_stale ? client::InFlight{} : std::move(it->second);
@@ -71,7 +72,7 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
     by_partition[offset.partition].share_lag = offset.lag;
   }
   for (const auto& member : group.members) {
-    if (is_share_group) {  // partitions have no single owner
+    if (is_share_group) {  // in a share group, partitions have no single owner
       for (const auto& partition : member.assignment) by_partition[partition];
       continue;
     }

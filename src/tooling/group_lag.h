@@ -1,5 +1,5 @@
-// Computes the lag of a group for each partition: in records, and in time, which is the age of the first
-// unread record.
+// Computes a group's lag on each partition, both in records and in time. The time lag is the age of the first
+// unconsumed record.
 #pragma once
 
 #include <optional>
@@ -12,18 +12,18 @@ namespace moldau::tooling {
 
 struct PartitionLag {
   client::TopicPartition partition;
-  int64_t committed = -1;            // offset; -1: none; in a share group: the share-partition start offset
+  int64_t committed = -1;            // -1 if none; for share groups, the share-partition start offset
   std::optional<int64_t> share_lag;  // share groups only: number of unprocessed records; -1: unknown
   int64_t start = -1;
   int64_t end = -1;
-  int64_t age_ms = -1;                        // of the first unread record; -1: unknown; 0: caught up
-  std::string member_id;                      // current owner; empty: none
+  int64_t age_ms = -1;                        // age of the first unconsumed record; -1 if unknown, 0 if caught up
+  std::string member_id;                      // current owner; empty if unassigned
   std::string target_member_id;               // owner in the target assignment; differs during a rebalance
   std::optional<client::InFlight> in_flight;  // share groups only, if reported by the leader
   std::optional<client::Error> error;
 
-  // Number of unread records (in a share group, unprocessed records); -1: unknown. Records below the log start offset
-  // do not count.
+  // Returns the number of unconsumed records (for a share group, unprocessed records), or -1 if unknown. Records below
+  // the log start offset do not count.
   [[nodiscard]] int64_t records() const {
     if (share_lag) return *share_lag;
     if (committed < 0 || end < 0) return -1;

@@ -124,7 +124,8 @@ std::string range_state_text(const InFlight::Range& range) {
   return fmt::format("{}, {} left", state_name(range), format_duration(range.remaining_ms));
 }
 
-// Lists the first in-flight records of each partition, which hold back the share-partition start offset.
+// Lists each partition's lowest-offset in-flight records, because those keep the share-partition start offset from
+// advancing.
 std::string in_flight_text(const std::vector<PartitionLag>& lags) {
   constexpr size_t ranges_per_partition = 5;
   Table table({{"IN FLIGHT"}, {"DELIVERIES", right}, {"STATE"}, {"MEMBER"}});

@@ -72,7 +72,7 @@ TEST(GroupOutput, marks_a_temporarily_absent_static_member) {
   EXPECT_EQ(group_json(group, lags()).at("members").at(1).at("away"), true);
 }
 
-TEST(GroupOutput, has_both_assignments_in_json) {
+TEST(GroupOutput, json_includes_current_and_target_assignments) {
   const boost::json::object json = group_json(reconciling_group(), lags());
   EXPECT_EQ(json.at("epoch"), 7);
   const boost::json::object& member = json.at("members").at(1).as_object();

@@ -10,10 +10,10 @@ namespace moldau::tooling {
 
 struct PartitionList {
   std::string topic;
-  std::vector<int32_t> partitions;  // sorted, without duplicates; empty: all
+  std::vector<int32_t> partitions;  // sorted, without duplicates; empty means all partitions
 };
 
-// Returns null if the syntax is invalid, or for more than a million partitions.
+// Returns nullopt if the syntax is invalid or the list has more than a million partitions.
 [[nodiscard]] std::optional<PartitionList> parse_partition_list(std::string_view text);
 
 }  // namespace moldau::tooling

@@ -1,5 +1,5 @@
-// Share groups default to read_uncommitted, so they receive the records of an aborted transaction and then their
-// duplicates. Transactions are therefore kept small, and each record is validated before it is produced.
+// Share groups default to read_uncommitted, so if a resend transaction aborts and is retried, they receive its records
+// twice. To limit such duplicates, transactions are kept small, and each record is validated before it is produced.
 #include "tooling/resend_dead_letters.h"
 
 #include <fmt/format.h>
@@ -23,18 +23,20 @@ using client::task;
 constexpr int record_fetch_rounds = 20;
 constexpr int64_t records_per_transaction = 500;
 
-// A truncated record must not be written.
+// Returns fetch options that reject oversized fields instead of truncating them, so that a truncated record is never
+// resent.
 client::FetchOptions for_whole_records(client::FetchOptions options, size_t field_max_bytes) {
   options = client::for_preview(options, field_max_bytes);
   options.truncate_fields = false;
   return options;
 }
 
-// Fetches the source record of a dead letter that has no copy. Returns null if it has been deleted or has expired.
+// Fetches the source record for a dead letter that does not contain a copy of it. Returns nullopt if the source record
+// has been deleted or has expired.
 task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& dead_letter,
                                                                size_t field_max_bytes) {
   std::optional<OutgoingRecord> none;
-  // The broker returns at least one full batch regardless of the limit (KIP-74).
+  // A 1-byte limit fetches just one batch: the broker returns the first batch even if it exceeds the limit (KIP-74).
   client::Fetcher fetcher(cluster,
                           for_whole_records({.partition_max_bytes = 1, .first_record_only = true}, field_max_bytes));
   fetcher.assign(dead_letter.source, dead_letter.source_offset);
@@ -72,7 +74,7 @@ int64_t batch_bytes_of(const OutgoingRecord& record) {
 
 // A source topic to which records are resent.
 struct ResendTarget {
-  client::TopicPtr metadata;              // null: it does not exist
+  client::TopicPtr metadata;              // null if the topic does not exist
   int64_t max_message_bytes = INT64_MAX;  // unlimited if the config cannot be read
 };
 
@@ -113,7 +115,8 @@ class Resender {
   task<client_result<>> send_all() {
     const int64_t start_ms = cluster_.environment().uptime_ms();
     const int64_t deadline_ms = start_ms + std::min(options_.time_limit_ms, INT64_MAX - start_ms);
-    // Initialize before reading the offsets: this fences any concurrent resend and completes its transaction.
+    // Initialize the producer before reading the committed offsets. InitProducerId fences any concurrent resend and
+    // completes its transaction; otherwise, the offsets could be stale and records would be resent twice.
     MOLDAU_CO_CHECK(co_await producer_.init());
     DeadLetterReader reader(cluster_, topic_, for_whole_records({}, options_.field_max_bytes));
     MOLDAU_CO_CHECK(co_await reader.begin(false));
@@ -183,7 +186,8 @@ class Resender {
     mark_resent(dead_letter);
   }
 
-  // The cause may be fixable, so the dead letter stays pending unless the user chose to skip it.
+  // Handles a dead letter that cannot be resent. The cause may be fixable, so the resend fails and the dead letter
+  // stays pending, unless `skip_undeliverable` is set.
   task<client_result<>> handle_undeliverable(const DeadLetter& dead_letter, std::string reason) {
     if (options_.skip_undeliverable) {
       ++totals_.undeliverable;
@@ -194,7 +198,8 @@ class Resender {
     co_return fail(Error{
         .kind = Error::Kind::invalid,
         .message = failure_text(dead_letter, reason),
-        .advice = fmt::format("Fix the cause, or skip it: moldau dead-letter resend {} --skip-undeliverable", topic_)});
+        .advice = fmt::format(
+            "Fix the cause, or skip the dead letter: moldau dead-letter resend {} --skip-undeliverable", topic_)});
   }
 
   void mark_resent(const DeadLetter& dead_letter) {
@@ -221,7 +226,7 @@ class Resender {
   client::TransactionalProducer producer_;
   std::map<std::string, ResendTarget> topics_;
   ResendResult committed_;
-  ResendResult totals_;  // includes the open transaction
+  ResendResult totals_;  // like committed_totals_, but includes the open transaction
   // State of the open transaction:
   std::map<client::TopicPartition, int64_t> next_offsets_;
   int64_t uncommitted_count_ = 0;

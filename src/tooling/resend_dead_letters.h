@@ -13,20 +13,21 @@ namespace moldau::tooling {
 struct ResendOptions {
   // No new transaction is started after this much time.
   int64_t time_limit_ms = std::numeric_limits<int64_t>::max();
-  // A dead letter or source record with a larger key, value or headers is an error.
+  // Size limit for a record's key, value and headers. A dead letter or source record that exceeds it causes an error.
   size_t field_max_bytes = client::FetchOptions{}.field_max_bytes;
   // Whether to skip a dead letter whose source topic no longer exists or rejects the record, instead of failing.
   bool skip_undeliverable = false;
-  // Called with the reason for each dead letter that is marked as resent although its record was not written.
+  // Called with the reason whenever a dead letter is skipped, that is, marked as resent without its record being
+  // produced.
   std::function<void(const std::string&)> on_skipped;
 };
 
-// Counts only committed transactions.
+// The outcome of a resend. The counts cover committed transactions only.
 struct ResendResult {
   int64_t records = 0;
-  int64_t deleted = 0;        // the dead letter has no copy, and the source record was deleted
+  int64_t deleted = 0;        // skipped: the source record was not copied and has since been deleted
   int64_t undeliverable = 0;  // skipped because of `skip_undeliverable`
-  bool has_more = false;      // the time limit was reached
+  bool has_more = false;      // the time limit was reached with dead letters remaining
   std::optional<client::Error> error;
 };
 

@@ -44,7 +44,8 @@ task<client_result<std::vector<OffsetChange>>> partitions_to_move(client::Cluste
       const TopicPartition partition{list.topic, index};
       const auto it = before.find(partition);
       moves.push_back({partition, it == before.end() ? -1 : it->second});
-      // A list may name a million partitions that do not exist. One is enough for the error.
+      // The list may name up to a million nonexistent partitions. Stop at the first, which is enough to make the offset
+      // lookup fail.
       if (std::cmp_greater_equal(index, topic->partitions.size())) break;
     }
   }

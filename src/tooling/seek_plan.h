@@ -12,17 +12,18 @@ namespace moldau::tooling {
 
 struct SeekTarget {
   enum class Kind : uint8_t { earliest, latest, offset, time, shift } kind = Kind::latest;
-  int64_t number = 0;  // an offset, a Unix time in ms (negative: relative to now), or a number of records
+  // Depending on `kind`: an offset, a Unix time in ms (if negative, relative to now), or an offset delta.
+  int64_t number = 0;
 };
 
 struct OffsetChange {
   client::TopicPartition partition;
-  int64_t before = -1;  // -1: none
+  int64_t before = -1;  // -1 if the group has no committed offset
   int64_t after = -1;
 };
 
-// Plans the reset for the partitions in `lists` or, if it is empty, for all partitions with a committed offset. New
-// offsets are clamped to each partition's earliest and latest offsets.
+// Plans the offset reset for the partitions in `partition_lists`. If no partitions are given, covers all partitions
+// with a committed offset. New offsets are clamped to each partition's earliest and latest offsets.
 [[nodiscard]] client::task<client::client_result<std::vector<OffsetChange>>> plan_seek(
     client::Cluster& cluster, std::string group, SeekTarget target, std::vector<PartitionList> lists);
 // Commits the new offsets. Fails with NON_EMPTY_GROUP if the group has members.

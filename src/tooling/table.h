@@ -20,8 +20,8 @@ class Table {
   // Requires one cell per column.
   void add(std::vector<std::string> cells);
   [[nodiscard]] bool is_empty() const { return rows_.empty(); }
-  // Returns one line for the titles and one for each row, without trailing spaces. Control characters in cells become
-  // \xNN, so that a topic's name cannot send commands to the terminal.
+  // Returns a header line and one line per row, without trailing spaces. Control characters in cells are escaped
+  // (\xNN), so that a name from the cluster cannot inject terminal escape sequences.
   [[nodiscard]] std::string to_string() const;
 
  private:

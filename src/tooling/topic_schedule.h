@@ -1,4 +1,5 @@
-// The status of a schedule topic for `topic describe` and the console: its target and each partition's pending records.
+// The status of a schedule topic (which holds records until they are due), for `moldau topic describe` and the console:
+// the target topic and each partition's pending records.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -12,12 +13,12 @@
 namespace moldau::tooling {
 
 struct TopicSchedule {
-  std::string target;                              // empty: none, or unknown
-  std::vector<client::ScheduleStatus> partitions;  // by index
+  std::string target;                              // target topic; empty if unset or unknown
+  std::vector<client::ScheduleStatus> partitions;  // indexed by partition
 };
 
-// Returns null for a regular topic. `configs` is null if the user is not authorized to describe them; the partition
-// leaders' responses then determine whether it is a schedule topic.
+// Returns nullopt for a regular topic. Pass null for `configs` if the user is not authorized to describe the topic's
+// configs; the partition leaders' responses then determine whether the topic is a schedule topic.
 client::task<std::optional<TopicSchedule>> describe_schedule(client::Cluster& cluster,
                                                              const client::TopicMetadata& topic,
                                                              const std::vector<client::ConfigEntry>* configs);
