@@ -13,7 +13,8 @@ namespace moldau::transactions {
 namespace {
 
 constexpr int64_t retry_interval_ms = 500;  // after a failed append
-// Records and markers use several times the memory of their transactions, so timers produce them in small batches.
+// Records and markers use several times as much memory as the transaction state, so expiration and timeout aborts
+// proceed in small batches.
 constexpr size_t tombstone_batch_bytes = 64 << 10;
 constexpr size_t max_aborting_partitions = 1000;
 constexpr int64_t abort_backoff_ms = 100;
@@ -307,7 +308,8 @@ Output Coordinator::on_append_failed(AppendId first, ErrorCode error, int64_t no
     for (const std::string& transactional_id : at->second) {
       Entry& entry = *find(transactional_id);
       const PendingTransition failed = std::move(*std::exchange(entry.pending, std::nullopt));
-      // Later appends failed only because the first did.
+      // Only the first append gets the mapped error. Later appends failed merely as a consequence, so they get a
+      // retriable error.
       const ErrorCode client_error =
           at->first == first ? map_append_error(error) : ErrorCode::coordinator_not_available;
       context.respond_to(failed.tokens, {.error = client_error});
@@ -385,7 +387,8 @@ void Coordinator::abort_timed_out(StepContext& context) {
       abort_at_ms_ = context.now_ms + abort_backoff_ms;
       return;
     }
-    partitions += entry.current.partitions.size() + id.size() / 256;  // a partition takes about that many bytes
+    // Count every 256 bytes of the transactional id as one partition, which uses about that much memory.
+    partitions += entry.current.partitions.size() + id.size() / 256;
     log_info("aborting the transaction of transactional id '{}': exceeded transaction.timeout.ms of {} ms", id,
              entry.current.timeout_ms);
     write(context, id, entry, abort_and_fence(entry.current, version(), context.now_ms));

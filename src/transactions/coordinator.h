@@ -131,7 +131,7 @@ class Coordinator {
   Coordinator(TransactionsConfig config, std::function<int16_t()> level);
 
   bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
-  void replay_transaction_marker(int64_t, bool) {}  // there are none in this topic
+  void replay_transaction_marker(int64_t, bool) {}  // this topic has no transaction markers
   AppendId begin_uncommitted();
   Output finish_loading(int64_t now_ms);
   Output unload();
@@ -191,7 +191,8 @@ class Coordinator {
   void complete_transition(StepContext& context, const std::string& transactional_id);
   void advance(StepContext& context, const std::string& transactional_id, Entry& entry);
   void abort_timed_out(StepContext& context);
-  // Appends one batch of tombstones for expired ids greater than `after`. Its commit triggers the next batch.
+  // Appends one batch of tombstones for expired transactional ids that sort after `after`. Committing that batch
+  // triggers the next batch.
   void expire_idle(StepContext& context, const std::string& after);
   [[nodiscard]] int8_t version() const;
 
@@ -200,10 +201,10 @@ class Coordinator {
   Status status_ = Status::loading;
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<AppendId, std::vector<std::string>> in_flight_;  // the transactional ids of each append
-  std::set<std::string> to_complete_;                       // ids whose completion record must be retried
+  std::set<std::string> to_complete_;                       // transactional ids whose completion record must be retried
   AppendId last_append_ = 0;
   AppendId expiring_ = 0;
-  AppendId loading_ = 0;  // covers the loaded records above the high watermark
+  AppendId loading_ = 0;  // the append id assigned to the loaded records above the high watermark
   std::optional<int64_t> abort_at_ms_;
   std::optional<int64_t> expire_at_ms_;
   std::optional<int64_t> retry_at_ms_;

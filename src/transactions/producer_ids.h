@@ -1,9 +1,9 @@
 // Producer ids for idempotent producers: the ids available to one broker, and the response to InitProducerId.
 //
 // The controller allocates blocks of a thousand ids (AllocateProducerIds) and records the next free id in a
-// ProducerIdsRecord, so ids stay unique even after a crash. The broker hands them out one by one and requests the next
-// block when 90% of the current one is used. One instance per broker, used by one thread; it sends no requests and
-// reads no clock. As in Kafka, unused ids are lost when the broker stops.
+// ProducerIdsRecord, so ids stay unique even after a crash. The broker assigns the ids sequentially and requests the
+// next block when 90% of the current block is used. One instance per broker, used by one thread; it sends no requests
+// and reads no clock. As in Kafka, unused ids are lost when the broker stops.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,8 @@ namespace moldau::transactions {
 
 class ProducerIds {
  public:
-  // Returns the next id. Null if the block is used up and the next one has not arrived; the client must then retry.
+  // Returns the next id. Null if the current block is used up and the next block has not arrived; the client must then
+  // retry.
   [[nodiscard]] std::optional<ProducerId> allocate();
   // Whether to send AllocateProducerIds now. After returning true, it returns false until on_block() or
   // on_block_timed_out().

@@ -27,7 +27,8 @@ bool is_retry(const Transaction& current, const Producer& producer) {
          current.producer.epoch == ProducerEpoch(0);
 }
 
-// Bumps the epoch. If it is exhausted, the producer switches to `new_id` when the transaction completes.
+// Bumps the producer epoch. If the epoch is exhausted, the producer switches to `new_producer_id` when the transaction
+// completes.
 void bump_epoch(Transaction& next, ProducerId new_id) {
   next.last_epoch = next.producer.epoch;
   if (next.is_epoch_exhausted()) {
@@ -120,8 +121,9 @@ result<std::optional<Transaction>, ErrorCode> end(const Transaction& current, co
 
   if (current.state != TransactionState::ongoing) {
     const auto target_state = request.is_commit ? TransactionState::complete_commit : TransactionState::complete_abort;
-    // Without per-transaction epochs, this looks like a retry of the previous EndTxn. An epoch above the client maximum
-    // results from fencing, and the producer needs a new id.
+    // A retried EndTxn succeeds without a transition. Without per-transaction epoch bumps, any EndTxn with the same
+    // outcome counts as a retry. With epoch bumps, the exception is an epoch above the client maximum: that epoch
+    // results from fencing, so the producer needs a new producer id.
     const bool is_usable = current.producer.epoch <= max_client_epoch;
     if (current.state == target_state && (is_retried ? is_usable : !bumps_epoch)) return std::optional<Transaction>();
     // With implicit partition adds, the client cannot know whether a transaction has started, so it may abort an empty
@@ -142,7 +144,8 @@ Transaction abort_and_fence(const Transaction& current, int8_t version, int64_t 
   MOLDAU_ASSERT(current.state == TransactionState::ongoing);
   Transaction next = current;
   // Apache Kafka may have given a client the highest epoch, which cannot be bumped. Leaders accept a marker with an
-  // unchanged epoch only below transaction version 2, so downgrade it. The next producer gets a new id.
+  // unchanged epoch only below transaction version 2, so downgrade the marker's version. The next producer gets a new
+  // producer id.
   const bool is_max_epoch = current.producer.epoch > max_client_epoch;
   if (is_max_epoch)
     version = 0;

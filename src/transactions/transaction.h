@@ -24,7 +24,7 @@ using protocol::ErrorCode;
 enum class TransactionState : int8_t {
   empty = 0,
   ongoing = 1,
-  prepare_commit = 2,  // decided; the markers are being written
+  prepare_commit = 2,  // the outcome is decided, and the markers are being written
   prepare_abort = 3,
   complete_commit = 4,
   complete_abort = 5,
@@ -52,7 +52,7 @@ inline constexpr int8_t version_with_epoch_bump = 2;
 struct Transaction {
   Producer producer;
   ProducerId previous_id = no_producer_id;       // the client's producer id before epoch exhaustion
-  ProducerId next_id = no_producer_id;           // on epoch exhaustion, its id after this transaction
+  ProducerId next_id = no_producer_id;           // on epoch exhaustion, the producer id after this transaction
   ProducerEpoch last_epoch = no_producer_epoch;  // the client's previous epoch; not persisted
   int32_t timeout_ms = 0;
   TransactionState state = TransactionState::empty;
@@ -80,10 +80,11 @@ struct ProducerRequest {
 [[nodiscard]] Transition init_producer(const Transaction& current, const ProducerRequest& request, ProducerId new_id,
                                        int64_t now_ms);
 
-// PRODUCER_FENCED or INVALID_PRODUCER_ID_MAPPING if this is not the current producer.
+// Returns NONE if `producer` is the transactional id's current producer, INVALID_PRODUCER_ID_MAPPING for a different
+// producer id, and PRODUCER_FENCED for a different epoch.
 [[nodiscard]] ErrorCode check_producer(const Transaction& current, const Producer& producer);
 
-// Begins the transaction if there is none.
+// Handles AddPartitionsToTxn, beginning a transaction if none is ongoing.
 [[nodiscard]] Transition add_partitions(const Transaction& current, const Partitions& added, int8_t version,
                                         int64_t now_ms);
 

@@ -12,7 +12,7 @@ namespace moldau::transactions {
 
 struct TransactionRecord {
   Bytes key;
-  std::optional<Bytes> value;  // null for a tombstone: the id has expired
+  std::optional<Bytes> value;  // null for a tombstone: the transactional id has expired
 };
 
 // `level` is the finalized transaction.version; at 1 and above, values include the KIP-890 fields. `previous_id` is the
@@ -23,7 +23,7 @@ struct TransactionRecord {
 
 struct ParsedTransaction {
   std::string transactional_id;
-  std::optional<Transaction> transaction;  // null for a tombstone: the id has expired
+  std::optional<Transaction> transaction;  // null for a tombstone: the transactional id has expired
 };
 // Returns null for an unknown record type. For a malformed record, returns an error message to log.
 [[nodiscard]] result<std::optional<ParsedTransaction>, std::string> parse_transaction_record(

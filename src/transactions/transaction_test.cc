@@ -88,7 +88,8 @@ TEST(Transaction, late_end_txn_does_not_end_the_next_transaction) {
   EXPECT_EQ(end(*next, {producer(1, 5), true, v2_client}, no_producer_id, 6).error(), ErrorCode::producer_fenced);
 }
 
-// Its epoch is one below the v1 client's, so its request looks like a retry of the EndTxn that ended this transaction.
+// The fenced v2 client's epoch is one below the v1 client's, so its request looks like a retry of the EndTxn that ended
+// this transaction.
 TEST(Transaction, fenced_v2_client_does_not_get_the_epoch_of_a_v1_client) {
   const Transaction ended_by_old_client = in_state(TransactionState::complete_abort);
   EXPECT_EQ(end(ended_by_old_client, {producer(1, 4), false, v2_client}, new_producer, 1).error(),
@@ -111,7 +112,7 @@ TEST(Transaction, v2_clients_may_abort_an_empty_transaction) {
 TEST(Transaction, end_txn_at_the_max_epoch_rotates_the_producer_id) {
   const auto ended =
       end(in_state(TransactionState::ongoing, 32766), {producer(1, 32766), true, v2_client}, new_producer, 3);
-  EXPECT_EQ((*ended)->producer, producer(1, 32767)) << "for the markers";
+  EXPECT_EQ((*ended)->producer, producer(1, 32767)) << "the markers use the maximum epoch";
   EXPECT_EQ((*ended)->next_id, new_producer);
   const Transaction completed = complete(**ended, 4);
   EXPECT_EQ(completed.producer, producer(9, 0));
@@ -133,7 +134,7 @@ TEST(Transaction, an_abort_after_the_timeout_succeeds) {
   EXPECT_EQ(complete(**ended, 6).producer, producer(9, 0));
 }
 
-// Apache Kafka may leave such a transaction in its log.
+// Apache Kafka may leave an ongoing transaction with the maximum epoch in __transaction_state.
 TEST(Transaction, can_be_aborted_at_the_max_epoch) {
   const Transaction aborted = abort_and_fence(in_state(TransactionState::ongoing, 32767), v2_client, 3);
   EXPECT_EQ(aborted.producer, producer(1, 32767));
