@@ -25,7 +25,7 @@ OPTIONS = {
     "--kafka": {"default": apache_kafka.VERSION, "metavar": "VERSION", "help": "Apache Kafka version to use in clusters"},
     "--record": {"action": "store_true", "help": "record the observed results in tests/data/golden and docs/compatibility.md"},
     "--campaign": {"action": "store_true", "help": "also run the tests marked `campaign`"},
-    "--scale": {"type": int, "default": 1, "help": "multiplies the number of kills, moves and faults"},
+    "--scale": {"type": int, "default": 1, "help": "multiplier for the number of process kills, leader moves and faults"},
     "--earlier": {"metavar": "PROGRAM", "help": "an older moldau binary to upgrade a cluster from"},
 }
 
@@ -73,7 +73,7 @@ def pytest_runtest_makereport(item):
 @pytest.fixture(scope="session")
 def tools(pytestconfig):
     """Kafka's tools and Java client. All tests in a process share one JVM, which starts on first use."""
-    shared = Tools(pytestconfig.option.kafka, environment=dict(os.environ))  # copied before any test adds its marker
+    shared = Tools(pytestconfig.option.kafka, environment=dict(os.environ))  # copied before kill_on_exit() tags the environment
     yield shared
     shared.close()
 
@@ -103,7 +103,7 @@ def world(request, world_class, tools, shards, program):
     # Not under build/, which may be inaccessible to servers that run as another user.
     directory = pathlib.Path(tempfile.mkdtemp(prefix="moldau-test-"))
     artifacts.parent.mkdir(parents=True, exist_ok=True)
-    artifacts.symlink_to(directory)  # for tests/report, in case this process crashes
+    artifacts.symlink_to(directory)  # lets tests/report find the files if this process crashes
     random.seed(options.seed)
     has_failed = True
     try:
