@@ -10,8 +10,8 @@ from tests.harness import raw
 from tests.harness.checks import check, equal
 from tests.harness.requests import metadata_of
 
-# Input that closes the connection, and its `reason` label in moldau_refused_total.
-HOSTILE = {
+# Inputs that make the broker close the connection, each with its `reason` label in moldau_refused_total.
+HOSTILE_FRAMES = {
     "a TLS hello": (bytes.fromhex("16030100f8010000f40303") + bytes(200), "tls"),
     "an HTTP request": (b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "http"),
     "a negative size": (struct.pack(">i", -7) + bytes(50), "frame_size"),
@@ -49,20 +49,20 @@ def resident_bytes(world):
 
 def test_hostile_frames(world):
     """Other protocols and malformed frames are counted, and only the offending connection is closed."""
-    with raw.Connection(world.node.port) as bystander:
+    with raw.Connection(world.node.port) as other_connection:
         before = rejection_counts(world)
-        for name, (frame, reason) in HOSTILE.items():
+        for name, (frame, reason) in HOSTILE_FRAMES.items():
             counts = rejection_counts(world)
             equal(raw.round_trip(world.node.port, frame), None, f"{name}: response")
             if counts:
                 growth = {r: n - counts[r] for r, n in rejection_counts(world).items() if n != counts[r]}
                 equal(growth, {reason: 1}, f"{name}: counter increments")
-            bystander.send(raw.request(raw.API_VERSIONS, 0))
-            check(bystander.receive() is not None, f"{name}: another connection was closed too")
+            other_connection.send(raw.request(raw.API_VERSIONS, 0))
+            check(other_connection.receive() is not None, f"{name}: another connection was closed too")
         if not before:
             return
         for _ in range(20):  # repeated rejections must not flood the log
-            raw.round_trip(world.node.port, HOSTILE["a TLS hello"][0])
+            raw.round_trip(world.node.port, HOSTILE_FRAMES["a TLS hello"][0])
         log_lines = world.node.log_file.read_text().splitlines()
         shards = world.node.shards
         for text in ("TLS on a plaintext listener", "HTTP on a Kafka listener", "API key 999"):
@@ -103,15 +103,17 @@ def test_error_messages_include_limit(world):
     world.create("named-limits", max_message_bytes=1000, message_timestamp_after_max_ms=1000)
     large = raw.produce(world.node.port, "named-limits", raw.batch([raw.record(b"x" * 2000)]))
     check("max.message.bytes" in (large.message or "") and "1000" in large.message, f"too large: {large.message}")
-    early = raw.produce(world.node.port, "named-limits", raw.batch(timestamp=1_900_000_000_000_000))
-    text = f"{early.message} {early.record_errors}"
+    future_timestamp = raw.produce(world.node.port, "named-limits", raw.batch(timestamp=1_900_000_000_000_000))
+    text = f"{future_timestamp.message} {future_timestamp.record_errors}"
     check("message.timestamp.after.max.ms" in text and "1000" in text, f"timestamp too far in the future: {text}")
     crc = raw.produce(world.node.port, "named-limits", raw.batch(crc=1))
     check("CRC" in (crc.message or ""), f"invalid CRC: {crc.message}")
 
 
 def test_failed_acks_0_produce_closes_connection(world):
-    """A failed Produce with acks=0 closes the connection, because it has no response."""
+    """The broker closes the connection after a failed Produce with acks=0, because there is no response to carry the
+    error.
+    """
     world.create("silent")
     with raw.Connection(world.node.port) as c:
         c.send(raw.produce_frame("silent", 0, raw.batch(), acks=0))

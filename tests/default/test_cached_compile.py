@@ -16,7 +16,7 @@ add_executable(program main.cc)
     "value.h": "const int value = 1;\n",
 }
 
-# Runs the project's after_STEP hook once. The sleep exceeds the granularity of file timestamps.
+# A compiler wrapper that runs the project's after_STEP hook once. The sleep exceeds the granularity of file timestamps.
 COMPILER = """#!/usr/bin/env bash
 clang++-19 "$@" || exit
 [[ "$* " == *"main.cc "* ]] || exit 0

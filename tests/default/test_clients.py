@@ -19,8 +19,8 @@ def test_codecs_and_restarts(world, writer, reader):
         writer.produce(world.bootstrap, "orders", sent, codec, idempotent=True)
         end()
         world.node.start()
-        got = reader.consume(world.bootstrap, "orders", len(sent), group="billing")
-        equal([r.content() for r in got], [r.content() for r in sent], f"{codec} records")
+        received = reader.consume(world.bootstrap, "orders", len(sent), group="billing")
+        equal([r.content() for r in received], [r.content() for r in sent], f"{codec} records")
 
 
 def test_transactions(world):

@@ -20,8 +20,8 @@ def test_each_node_goes_down_in_turn(world):
     cluster.create_topic("orders", replicas_on(cluster.brokers, 3), {"min.insync.replicas": "2"})
     first, second, third = cluster.brokers
     with Traffic(cluster, "orders", java=(), librdkafka=(*LIBRDKAFKA, MEMBER)) as traffic:
-        for end in (first.kill, second.stop, third.kill):
-            end()
+        for take_down in (first.kill, second.stop, third.kill):
+            take_down()
             traffic.await_writes()
             cluster.ensure_healthy()
         traffic.finish()

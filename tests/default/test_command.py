@@ -24,24 +24,24 @@ def test_consume_to_full_disk(world):
     world.create("to-nowhere")
     world.client("librdkafka").produce(world.bootstrap, "to-nowhere", [Record(None, b"x" * 100) for _ in range(3000)])
     with open("/dev/full", "w") as full:
-        for more in (["-e"], ["-e", "-g", "into-the-full"]):
-            result = consume(world, "to-nowhere", "--from-beginning", *more, stdout=full)
-            equal(result.returncode, 1, f"the exit code of {more}: {result.stderr}")
-            check("No space left" in result.stderr, f"{more} printed {result.stderr}")
+        for extra_args in (["-e"], ["-e", "-g", "into-the-full"]):
+            result = consume(world, "to-nowhere", "--from-beginning", *extra_args, stdout=full)
+            equal(result.returncode, 1, f"the exit code of {extra_args}: {result.stderr}")
+            check("No space left" in result.stderr, f"{extra_args} printed {result.stderr}")
     result = consume(world, "to-nowhere", "--from-beginning", "-e", "-g", "into-the-full")
     equal((result.returncode, len(result.stdout.splitlines())), (0, 3000), f"records consumed by the group: {result.stderr}")
-    again = consume(world, "to-nowhere", "--idle", "4s", "-g", "into-the-full")
-    equal((again.returncode, again.stdout), (0, ""), f"records after the commit: {again.stderr}")
+    second_run = consume(world, "to-nowhere", "--idle", "4s", "-g", "into-the-full")
+    equal((second_run.returncode, second_run.stdout), (0, ""), f"records after the commit: {second_run.stderr}")
 
 
 def test_consume_to_closed_pipe(world):
     """`moldau consume` exits without an error if the reader closes the pipe."""
     world.create("half-read")
     world.client("librdkafka").produce(world.bootstrap, "half-read", [Record(None, b"x" * 100) for _ in range(20000)])
-    for more in ("", "-g half-read-group"):
-        result = subprocess.run(f"set -o pipefail; {moldau_binary()} consume half-read -b {world.bootstrap} --from-beginning -n 20000 {more} | head -1",
+    for extra_args in ("", "-g half-read-group"):
+        result = subprocess.run(f"set -o pipefail; {moldau_binary()} consume half-read -b {world.bootstrap} --from-beginning -n 20000 {extra_args} | head -1",
                               shell=True, executable="/bin/bash", capture_output=True, text=True, timeout=TIMEOUT)
-        equal((result.returncode, result.stdout, result.stderr), (0, "x" * 100 + "\n", ""), f"with {more or 'no group'}")
+        equal((result.returncode, result.stdout, result.stderr), (0, "x" * 100 + "\n", ""), f"with {extra_args or 'no group'}")
 
 
 def test_no_coordinator(world):
@@ -66,13 +66,13 @@ def test_consume_with_empty_assignment(world):
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "crowded", "client.id": "a"})
     consumer.subscribe(["one-partition"])
     eventually(lambda: consumer.poll(0.1) is None and consumer.assignment(), "the first member has the partition")
-    late = subprocess.Popen([moldau_binary(), "consume", "one-partition", "-g", "crowded", "--idle", "1s", "--client-id", "z", "-b", world.bootstrap],
+    second_member = subprocess.Popen([moldau_binary(), "consume", "one-partition", "-g", "crowded", "--idle", "1s", "--client-id", "z", "-b", world.bootstrap],
                             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        eventually(lambda: consumer.poll(0.1) is None and late.poll() is not None, "the second member has exited")
-        equal(late.returncode, 0, "exit code")
+        eventually(lambda: consumer.poll(0.1) is None and second_member.poll() is not None, "the second member has exited")
+        equal(second_member.returncode, 0, "exit code")
     finally:
-        late.kill()
+        second_member.kill()
         consumer.close()
 
 
@@ -99,7 +99,7 @@ def test_dev(world):
     for broker in brokers:
         broker.terminate()
         equal(broker.wait(TIMEOUT), 0, "exit code")
-    # The parent process is killed.
+    # The broker also cleans up when its parent process is killed.
     parent = subprocess.Popen([sys.executable, "-c", f"import subprocess, time; print(subprocess.Popen([{str(moldau_binary())!r}, 'dev']).pid, flush=True); time.sleep({TIMEOUT})"],
                               stdout=subprocess.PIPE, text=True)
     pid, _ = sorted((parent.stdout.readline().strip() for _ in range(2)), key=str.isdigit, reverse=True)
@@ -107,7 +107,7 @@ def test_dev(world):
     parent.kill()
     parent.wait()
     eventually(lambda: not any(directory.exists() for directory in directories), "the directories are deleted")
-    # The parent process exits before the broker starts.
+    # The broker does not start if its parent process has already exited.
     script = subprocess.Popen(["sh", "-c", f"(while kill -0 $$ 2>/dev/null; do sleep 0.05; done; exec {moldau_binary()} dev) 2>&1 &"],
                               stdout=subprocess.PIPE, text=True, start_new_session=True)
     script.wait()
@@ -118,8 +118,8 @@ def test_dev(world):
 
 
 def test_relative_directories(world):
-    """Kafka's tools accept only absolute paths, so the node resolves relative ones. cordoned.log.dirs uses the same
-    spelling as log.dirs.
+    """Kafka's tools accept only absolute log directory paths, so the node resolves relative paths. cordoned.log.dirs
+    must spell a path the same way as log.dirs.
     """
     node = world.node = world.start_node(log_dirs="first,second", cordoned_log_dirs="first")
     world.create("orders")

@@ -87,21 +87,21 @@ def test_slow_senders(world):
 
 
 def test_memory_limit(world):
-    """At the limit, large requests wait and small ones do not."""
+    """At the request memory limit, large requests wait while small requests are still served."""
     with world.start_node(moldau_request_memory_bytes=32 * MiB, moldau_request_receive_timeout_ms=3_600_000) as node:
         before = resident_bytes(node)
         # Each connection sends at most 3.5 of its 4 MiB, so no request ever completes.
         large = [connect(node) for _ in range(200)]
-        left = {}
+        remaining_bytes = {}
         for each in large:
             each.setblocking(False)
             each.send(struct.pack(">i", 4 * MiB))
-            left[each] = 7 * MiB // 2
+            remaining_bytes[each] = 7 * MiB // 2
 
         def send_more():
             for each in large:
                 try:
-                    left[each] -= each.send(b"\0" * min(left[each], MiB)) if left[each] else 0
+                    remaining_bytes[each] -= each.send(b"\0" * min(remaining_bytes[each], MiB)) if remaining_bytes[each] else 0
                 except BlockingIOError:
                     pass
             with connect(node) as normal_client:
@@ -112,7 +112,7 @@ def test_memory_limit(world):
         for _ in range(40):
             send_more()
         growth = resident_bytes(node) - before
-        check(growth < 96 * MiB, f"200 large requests cost {growth // MiB} MiB with a limit of 32")
+        check(growth < 96 * MiB, f"200 large requests used {growth // MiB} MiB with a limit of 32 MiB")
         print(f"    200 requests of 4 MiB at a limit of 32 MiB: {growth / MiB:.1f} MiB")
         close_all(large)
 
@@ -147,13 +147,13 @@ def test_max_connections(world):
         eventually(lambda: node.metric("moldau_connections") == 0, "the harness's own connection is gone")
         connections = [connect(node) for _ in range(50)]
         check(all(round_trip(each) for each in connections), "a connection within the limit was not served")
-        late = connect(node)
-        check(round_trip(late, 1) is None, "the 51st connection was served")
+        waiting_connection = connect(node)
+        check(round_trip(waiting_connection, 1) is None, "the 51st connection was served")
         eventually(lambda: node.metric("moldau_connections_held_total", bound="node") == 1, "the limit has blocked one connection")
         connections.pop().close()
-        late.settimeout(TIMEOUT)
-        check(len(late.recv(10, socket.MSG_WAITALL)) == 10, "the waiting connection was not served after another closed")
-        close_all([late, connections.pop()])
+        waiting_connection.settimeout(TIMEOUT)
+        check(len(waiting_connection.recv(10, socket.MSG_WAITALL)) == 10, "the waiting connection was not served after another closed")
+        close_all([waiting_connection, connections.pop()])
         eventually(lambda: node.metric("moldau_connections") == 48, "two connections are closed")
         set_broker_config(node, "max.connections", "60")
         more = [connect(node) for _ in range(12)]
@@ -208,14 +208,14 @@ def test_creation_rate(world):
     # throttling.
     with world.start_node(max_connection_creation_rate=20, socket_listen_backlog_size=300) as node:
         node.freeze()  # so that all connections arrive together, however slow this client is
-        many = [connect(node) for _ in range(260)]
+        burst_connections = [connect(node) for _ in range(260)]
         started = time.monotonic()
         node.thaw()
-        check(all(round_trip(each) for each in many), "the rate limit rejected a connection instead of delaying it")
+        check(all(round_trip(each) for each in burst_connections), "the rate limit rejected a connection instead of delaying it")
         elapsed = time.monotonic() - started
         check(elapsed > 2.5, f"260 connections at 20 a second with a burst of 200 took only {elapsed:.1f} s")
         check(node.metric("moldau_connections_held_total", bound="rate") > 0, "the metric shows no throttled connections")
-        close_all(many)
+        close_all(burst_connections)
 
 
 def test_api_versions_during_authentication(world):

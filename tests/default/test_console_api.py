@@ -1,4 +1,4 @@
-"""The HTTP API behind the console UI. It acts as a Kafka client of its own node."""
+"""Tests the HTTP API that the console UI uses. The API server acts as a Kafka client of its own node."""
 import concurrent.futures
 import time
 import urllib.parse
@@ -27,8 +27,8 @@ def test_records(world):
     equal(ok(call_api(world, "topics/seen/records?header=none"))["records"], [], "a filter that matches nothing")
     first = ok(call_api(world, "topics/seen/records?from=@1000&partitions=1&limit=2"))
     equal([r["value"] for r in first["records"]], ["value 2001", "value 2003"], "from an offset")
-    more = ok(call_api(world, f"topics/seen/records?limit=1&next={first['next']}"))
-    equal([r["value"] for r in more["records"]], ["value 2005"], "the next page")
+    next_page = ok(call_api(world, f"topics/seen/records?limit=1&next={first['next']}"))
+    equal([r["value"] for r in next_page["records"]], ["value 2005"], "the next page")
     client = world.client("librdkafka")
     ok(call_api(world, "topics", "POST", {"topic": "merged", "partitions": 3}))
     start_ms = int(time.time() * 1000) - 1000
@@ -61,8 +61,8 @@ def test_groups(world):
     equal((partition["committed"], partition["lag"]), (10, 5), "the partition")
     check(0 < partition["seconds_to_loss"] <= 7 * 86400, f"time until unread records are deleted: {partition['seconds_to_loss']} s")
     for dry_run, committed in ((True, 10), (False, 0)):
-        moves = ok(call_api(world, "groups/movers", "POST", {"to": "earliest", "dry_run": dry_run}))["offsets"]
-        equal([(m["before"], m["after"]) for m in moves], [(10, 0)], "offset changes")
+        offset_changes = ok(call_api(world, "groups/movers", "POST", {"to": "earliest", "dry_run": dry_run}))["offsets"]
+        equal([(m["before"], m["after"]) for m in offset_changes], [(10, 0)], "offset changes")
         equal(ok(call_api(world, "groups/movers"))["partitions"][0]["committed"], committed, f"the offset after a {'dry run' if dry_run else 'reset'}")
 
 
@@ -77,8 +77,8 @@ def test_bad_requests(world):
     equal(call_api(world, "topics", headers={"X-Forwarded-For": "192.0.2.7"})[0], 403, "a request from a remote host")
 
 
-def test_follow(world):
-    """A request for records that do not exist yet waits until one arrives."""
+def test_long_poll_waits_for_new_records(world):
+    """A long-poll request for records that do not exist yet waits until a record arrives."""
     world.create("followed")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         waiting = pool.submit(call_api, world, "topics/followed/records?next=0:0&wait_ms=20000")
@@ -90,7 +90,9 @@ def test_follow(world):
 
 
 def test_read_only(world):
-    """moldau.console.remote.access governs remote hosts, here behind a proxy with its own host name."""
+    """moldau.console.remote.access=read-only rejects writes from remote hosts. The test simulates a reverse proxy
+    with its own host name.
+    """
     world.node = world.start_node(moldau_console_remote_access="read-only", moldau_http_allowed_hosts="console.example")
     proxy = {"X-Moldau": "1", "X-Forwarded-For": "192.0.2.7", "Host": "console.example"}
     ok(call_api(world, "topics", "POST", {"topic": "kept"}))

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
 MIB = 1 << 20
 GZIP = 1
 INT64_MAX = 2**63 - 1
-NUMBERS = (-2**63, -2, 2**31 - 1, 2**32 + 1, INT64_MAX, 2**64)
+EXTREME_NUMBERS = (-2**63, -2, 2**31 - 1, 2**32 + 1, INT64_MAX, 2**64)
 
 
 def headers_of(*pairs):
@@ -35,8 +35,8 @@ def empty_headers(count):
 DEAD_LETTER_HEADERS = headers_of((b"__dlq.errors.topic", b"odd"), (b"__dlq.errors.partition", b"0"), (b"__dlq.errors.offset", b"%d" % INT64_MAX))
 
 
-def write(world, topic, records, partition=0, times=1, **more):
-    batch = raw.batch(records, attributes=GZIP, payload=raw.gzipped(records), **more)
+def write(world, topic, records, partition=0, times=1, **batch_options):
+    batch = raw.batch(records, attributes=GZIP, payload=raw.gzipped(records), **batch_options)
     for _ in range(times):
         equal(raw.produce(world.node.port, topic, batch, partition).error, 0, f"Produce error code for {topic}")
 
@@ -68,7 +68,7 @@ def test_hostile_requests(world):
             status_of(world, "GET", path.format(name))
         for method in ("POST", "PATCH", "DELETE"):
             status_of(world, method, f"groups/{name}", {"to": "latest", "settings": {name: name}})
-    for number in NUMBERS:
+    for number in EXTREME_NUMBERS:
         for query in ("limit={}", "from={}", "from=@{}", "next=0:{}&wait_ms=1", "next={}:0", "before=0:{}&limit=1000", "partitions={}"):
             status_of(world, "GET", "topics/odd/records?" + query.format(number))
         for to in ("offset", "time", "by"):
@@ -112,7 +112,7 @@ def test_large_responses_are_paginated(world):
     check(max(map(len, forward + back)) * 8000 <= 2 * MIB, f"records per response: {list(map(len, forward + back))}")
 
 
-def test_memory(world):
+def test_compressed_records_and_many_headers_use_little_memory(world):
     """Highly compressed records and millions of headers use little memory, however many requests read them."""
     world.create("dense", 2, errors_deadletterqueue_group_enable="true", retention_ms=-1)
     write(world, "dense", [raw.record(bytes(16 * MIB), headers=DEAD_LETTER_HEADERS)], times=8)
@@ -125,15 +125,17 @@ def test_memory(world):
     with concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
         list(pool.map(lambda path: ok(call_api(world, path)), paths))
     check(world.node.peak_mib() - before < 100, f"the node grew from {before} to {world.node.peak_mib()} MiB")
-    large, many = (ok(call_api(world, f"topics/dense/records?next={partition}:0&limit=1&whole=1"))["records"][0] for partition in (0, 1))
+    large, many_headers = (ok(call_api(world, f"topics/dense/records?next={partition}:0&limit=1&whole=1"))["records"][0] for partition in (0, 1))
     equal((len(large["value"]), large["value_size"], len(large["headers"])), (MIB, 16 * MIB, 3), "the large record")
-    equal((len(many["headers"]), many["header_count"]), (1000, 5_000_000), "the headers")
+    equal((len(many_headers["headers"]), many_headers["header_count"]), (1000, 5_000_000), "the headers")
     status, rejection = call_api(world, "topics/dense/dead-letters", "POST")
     check(status == 400 and "too large" in rejection["error"], f"a truncated record must not be replayed: {rejection}")
 
 
 def test_large_batch(world):
-    """A batch that needs the console's whole budget is shown; a larger one gives an error that points to the CLI."""
+    """The console shows a batch that needs its whole memory budget; a larger batch produces an error that points to
+    the CLI.
+    """
     world.create("huge", max_message_bytes=60 * MIB)
     for mib in (13, 57):
         subprocess.run([moldau_binary(), "produce", "huge", "-b", world.bootstrap], input=b"x" * (mib * MIB), check=True)
@@ -146,8 +148,8 @@ def test_large_batch(world):
 
 @pytest.mark.parametrize("topic, member", [("t" * 32_000, "m"), ("t", "m" * 32_000)], ids=["topic", "member"])
 def test_long_name_repeated_for_each_partition(world, topic, member):
-    """A group whose description would repeat a long name for each partition is not described, and uses little
-    memory.
+    """The console refuses to describe a group if the response would repeat a long name for each partition, and uses
+    little memory doing so.
     """
     def join():
         joined.update({"errorCode": None} | messages.call(world.node.port, "JoinGroup", 5, {

@@ -23,7 +23,7 @@ LABEL = re.compile(r'([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"')
 
 def scrape(world):
     """Returns (name, labels) -> value. Raises an AssertionError if the text is not in Prometheus's format."""
-    kinds, values, closed, current = {}, {}, set(), None
+    kinds, values, seen_families, current = {}, {}, set(), None
     for line in world.node.http("/metrics").splitlines():
         if line.startswith("# TYPE "):
             name, kind = line[7:].split(" ")
@@ -40,8 +40,8 @@ def scrape(world):
         check(family in kinds, f"{name} has no TYPE")
         check(kinds[family] != "counter" or family.endswith("_total"), f"the counter {family} does not end in _total")
         if family != current:
-            check(family not in closed, f"the samples of {family} are not adjacent")
-            closed.add(family)
+            check(family not in seen_families, f"the samples of {family} are not adjacent")
+            seen_families.add(family)
             current = family
         check((name, labels) not in values, f"duplicate sample: {line}")
         values[name, labels] = float(match[3])
@@ -54,7 +54,7 @@ def sample(values, name, **labels):
     return found[0]
 
 
-def test_paths(world):
+def test_health_readiness_and_error_statuses(world):
     """/health, /ready, and errors for everything else."""
     equal((world.node.http("/health"), world.node.http("/ready")), ("ok\n", "ready\n"), "health and readiness")
     output = world.node.log_file.read_text()
@@ -83,7 +83,7 @@ def test_metrics(world):
     after = scrape(world)
     produces = ("moldau_requests_total", (("api", "Produce"),))
     check(after[produces] > before.get(produces, 0), "Produce was not counted")
-    equal(sample(after, "moldau_request_latency_seconds_count", api="Fetch"), sample(after, "moldau_requests_total", api="Fetch"), "latencies and requests")
+    equal(sample(after, "moldau_request_latency_seconds_count", api="Fetch"), sample(after, "moldau_requests_total", api="Fetch"), "Fetch latency samples versus Fetch requests")
     check(("moldau_request_latency_seconds_bucket", (("api", "Fetch"), ("le", "+Inf"))) in after, "no +Inf bucket")
     partition_labels = {"topic": "measured-here", "partition": "1"}
     equal(sample(after, "moldau_partition_records_total", **partition_labels), 51, "records")
@@ -102,8 +102,8 @@ def test_metrics(world):
     equal(sample(after, "kafka_topic_partitions", topic="measured-here"), 2, "partition count")
     equal(sample(after, "kafka_brokers"), 1, "broker count")
     equal(sample(after, "kafka_server_brokertopicmetrics_messagesin_total", topic="measured-here"), 51, "record count under its JMX name")
-    check(sample(after, "moldau_connections") >= 0 and sample(after, "process_resident_memory_bytes") > 1e6, "connections and memory")
-    check(any(name == "moldau_refused_total" for name, _ in after), "rejected input")
+    check(sample(after, "moldau_connections") >= 0 and sample(after, "process_resident_memory_bytes") > 1e6, "the connection or memory metric is implausible")
+    check(any(name == "moldau_refused_total" for name, _ in after), "moldau_refused_total is missing")
     subprocess.run([moldau_binary(), "topic", "delete", "measured-here", "--yes", "-b", world.bootstrap], check=True)
     eventually(lambda: not any(("topic", "measured-here") in labels for _, labels in scrape(world)), "the topic's series are gone")
 

@@ -28,7 +28,7 @@ def start_offset(port, topic):
 def test_create_partitions_is_rejected(port):
     topics = [{"name": name, "count": 60, "assignments": None} for name in ("__consumer_offsets", "__transaction_state", SHARE_STATE)]
     equal([result.get("errorCode") for result in messages.call(port, "CreatePartitions", 3, {"topics": topics})["results"]],
-          ["INVALID_TOPIC_EXCEPTION"] * 3, "the errors")
+          ["INVALID_TOPIC_EXCEPTION"] * 3, "CreatePartitions error codes")
 
 
 def test_retention_skips_share_state_topic(world, port):
@@ -42,4 +42,4 @@ def test_retention_skips_share_state_topic(world, port):
 
 def test_share_state_topic_rejects_compressed_batches(port):
     batch = raw.batch(attributes=1, payload=raw.gzipped([raw.record()]))
-    equal(raw.produce(port, SHARE_STATE, batch, client="__admin_client").error, UNSUPPORTED_COMPRESSION_TYPE, "the error")
+    equal(raw.produce(port, SHARE_STATE, batch, client="__admin_client").error, UNSUPPORTED_COMPRESSION_TYPE, "Produce error code")

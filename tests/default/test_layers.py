@@ -31,7 +31,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("message", CASES, ids=range(len(CASES)))
-def test_reports(tmp_path, message):
+def test_reports_layering_violation(tmp_path, message):
     for name, text in (TREE | CASES[message]).items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)

@@ -1,4 +1,6 @@
-"""Tests that the ledger detects each kind of violation, and none in a valid history."""
+"""Tests that the Ledger (the record of acknowledged writes) detects each kind of violation, and none in a valid
+history.
+"""
 import unittest
 
 from tests.harness.ledger import Ledger

@@ -36,7 +36,7 @@ def test_listener_lifecycle(world):
     with socket.create_server(("127.0.0.1", port)):
         alter(node, with_outer_listener(node, "PLAINTEXT"))
         eventually(lambda: "Another process is using this port" in node.http("/health"), "the health check reports the port conflict")
-        equal(node.metric("moldau_listener_problems"), 1, "the metric")
+        equal(node.metric("moldau_listener_problems"), 1, "moldau_listener_problems")
         node.stop()
         node.start()
         check("Another process is using this port" in node.http("/health"), "the port conflict is not reported after a restart")
@@ -74,8 +74,8 @@ def test_certificates_without_key_identifiers(world):
 
     node, port = world.node, world.node.port + 3
     old, new = issue("old", "/CN=localhost"), issue("new", "/CN=localhost")
-    own = issue("own", "/CN=localhost", new)
-    store, trust = join("store.pem", own.with_suffix(".key"), own), join("trust.pem", old, new)
+    node_certificate = issue("own", "/CN=localhost", new)
+    store, trust = join("store.pem", node_certificate.with_suffix(".key"), node_certificate), join("trust.pem", old, new)
     tls = {"ssl.keystore.location": store, "ssl.truststore.location": trust}
     alter(node, with_outer_listener(node, "SSL") | {f"listener.name.outer.{key}": value for key, value in (tls | {"ssl.client.auth": "required"}).items()})
     eventually(lambda: is_open(port), "the listener opens")

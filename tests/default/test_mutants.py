@@ -25,7 +25,7 @@ def run(test, **environment):
 
 
 @pytest.mark.parametrize("mutant, test", MUTANTS, ids=[mutant for mutant, _ in MUTANTS])
-def test_killed(mutant, test):
+def test_mutant_is_killed(mutant, test):
     control = run(test)
     check(control.returncode == 0 and " 0 tests from" not in control.stdout, f"{test} must pass without the mutant:\n{control.stdout}")
     check(run(test, MOLDAU_MUTANT=mutant).returncode != 0, f"{test} passes with MOLDAU_MUTANT={mutant}")

@@ -14,7 +14,7 @@ CODE = re.compile(r"^```.*?^```$|`[^`\n]*`", re.M | re.S)
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 
 
-def test_session(world):
+def test_readme_commands_print_documented_output(world):
     """Each command prints the output shown in the README. The test substitutes its own node and binary for the
     defaults.
     """
@@ -61,7 +61,7 @@ def test_contributing_names_existing_files():
     equal([path for path in paths if not (ROOT / path).exists()], [], "missing files")
 
 
-def test_survival_table():
+def test_fault_tolerance_table_refers_to_existing_tests():
     """Each row of the fault tolerance table in docs/clusters.md refers to an existing test."""
     section = (ROOT / "docs" / "clusters.md").read_text().split("## Fault tolerance")[1].split("\n## ")[0]
     rows = [line for line in section.splitlines() if line.startswith("|")][2:]

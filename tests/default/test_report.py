@@ -6,7 +6,7 @@ import pytest
 
 from tests.harness.node import ROOT
 
-PLANTED = """
+SAMPLE_TESTS = """
 import os
 import pytest
 
@@ -42,7 +42,7 @@ def test_pytest(tmp_path):
     """A failure, a crashed node, a crashed test process and an unexpected skip each fail the run. Logs,
     configuration and seed are preserved.
     """
-    (tmp_path / "test_planted.py").write_text(PLANTED)
+    (tmp_path / "test_planted.py").write_text(SAMPLE_TESTS)
     results = tmp_path / "results"
     subprocess.run([sys.executable, "-m", "pytest", "-c", ROOT / "tests" / "pytest.ini", "--rootdir", tmp_path, "-p", "tests.conftest", "--seed=7",
                     "-n", "1", f"--junitxml={results}/default.pytest.xml", tmp_path], cwd=ROOT)

@@ -27,7 +27,7 @@ def column(world, name):
     return [partition[name] for partition in as_json(world, "topic describe later")["schedule"]["partitions"]]
 
 
-def expect(world, name, values):
+def await_column(world, name, values):
     eventually(lambda: column(world, name) == values, f"{name} is {values}")
 
 
@@ -40,7 +40,7 @@ def create(world, options=""):
 def produce_pending(world, *counts):
     for partition, count in enumerate(counts):
         equal(moldau(world, f"produce later -p {partition} -H moldau.deliver.at={IN_2100 + partition}", "waits\n" * count).stderr, "", "warnings")
-    expect(world, "waiting", list(counts))
+    await_column(world, "waiting", list(counts))
 
 
 def test_pending_records(world):
@@ -49,8 +49,8 @@ def test_pending_records(world):
     moldau(world, "produce later -p 0 -H moldau.expire.at=1", "expired\n")
     moldau(world, f"produce later -p 0 -H moldau.expire.at={IN_2100}", "delivered\n")
     produce_pending(world, 3, 2)
-    expect(world, "expired", [1, 0])
-    expect(world, "delivered", [1, 0])
+    await_column(world, "expired", [1, 0])
+    await_column(world, "delivered", [1, 0])
     text = " ".join(moldau(world, "topic describe later").stdout.split())
     check("target orders" in text and "0 3 0 0 1 2100-01-01T00:00:00.000Z" in text, text)
     check("schedule" not in as_json(world, "topic describe orders"), "the target is shown as a schedule topic")
@@ -65,8 +65,8 @@ def test_cancel(world):
     for args in ("", "-p 0", "--offset 1", "--all -p 0 --offset 1"):
         moldau(world, f"topic cancel later {args}", codes=(2,))
     moldau(world, "topic cancel later --all -p 2", codes=(1,))
-    for args, count, left in (("-p 0 --offset 1", 1, [2, 2]), ("-p 0 --offset 1", 0, [2, 2]), ("--all -p 1", 2, [2, 0]), ("--all", 2, [0, 0])):
-        equal((as_json(world, f"topic cancel later {args}")["cancelled"], column(world, "waiting")), (count, left), args)
+    for args, count, remaining in (("-p 0 --offset 1", 1, [2, 2]), ("-p 0 --offset 1", 0, [2, 2]), ("--all -p 1", 2, [2, 0]), ("--all", 2, [0, 0])):
+        equal((as_json(world, f"topic cancel later {args}")["cancelled"], column(world, "waiting")), (count, remaining), args)
     produce_pending(world, 1, 1)
     equal(moldau(world, "topic cancel later --all").stdout, "Canceled 2 pending records in later.\n", "the output")
     moldau(world, "produce orders", "kept\n")
@@ -81,12 +81,14 @@ def test_missing_target(world):
 
 
 def test_ignored_headers(world):
-    """`produce` warns once about ignored headers. The doctor reports them too, except in delivered records."""
+    """`produce` warns once about scheduling headers that the topic ignores. The doctor also reports such headers,
+    except in records that a schedule topic has delivered.
+    """
     create(world)
     for topic, advice in (("orders", "--deliver-to orders"), ("later", "--set moldau.schedule.priorities")):
         warnings = moldau(world, f"produce {topic} -p 0 -H moldau.deliver.after=0 -H moldau.priority=1", "a\nb\n").stderr.splitlines()
         check(len(warnings) == 1 and advice in warnings[0], warnings)
-    expect(world, "delivered", [2, 0])
+    await_column(world, "delivered", [2, 0])
     equal({finding["topic"]: finding["evidence"] for finding in as_json(world, "doctor", codes=(10,))["findings"]},
           {"later": ["moldau.priority in 2 sampled records"], "orders": ["moldau.deliver.after in 2 sampled records", "moldau.priority in 2 sampled records"]},
           "the evidence")
@@ -94,7 +96,7 @@ def test_ignored_headers(world):
 
 @pytest.mark.parametrize("fault, remedy", [("topic delete orders", "topic create orders --partitions 2"),
                                          ("topic alter later --unset moldau.schedule.target", "topic alter later --deliver-to TARGET")], ids=["deleted", "unset"])
-def test_stall(world, fault, remedy):
+def test_stalled_delivery_is_diagnosed(world, fault, remedy):
     """`topic describe` shows a stall, and the doctor's advice resolves it."""
     create(world)
     moldau(world, fault)
@@ -104,7 +106,7 @@ def test_stall(world, fault, remedy):
     [finding] = as_json(world, "doctor", codes=(10,))["findings"]
     check(f"moldau {remedy}" in finding["cure"][0], finding)
     moldau(world, remedy.replace("TARGET", "orders"))
-    expect(world, "delivered", [0, 1])
+    await_column(world, "delivered", [0, 1])
 
 
 def test_blocked_delivery(world):
@@ -115,8 +117,8 @@ def test_blocked_delivery(world):
     moldau(world, "topic alter orders --set max.message.bytes=1000")
     eventually(lambda: moldau(world, "produce orders -p 0", "x" * 5000, codes=(0, 1)).returncode, "the limit applies")
     moldau(world, "topic alter later --unset moldau.schedule.delay.ms")
-    expect(world, "undeliverable", [1, 0])
-    expect(world, "awaits_group", [False, True])
+    await_column(world, "undeliverable", [1, 0])
+    await_column(world, "awaits_group", [False, True])
     report = moldau(world, "doctor", codes=(10,)).stdout
     check("later-0: offset 0" in report and "group workers, which does not exist" in report, report)
 
@@ -136,7 +138,7 @@ def test_journal(world):
     """The journal is an internal topic, and `log dump` prints its producer id without loss of precision."""
     create(world, "-p 1")
     moldau(world, "produce later", "now\n")
-    expect(world, "delivered", [1])
+    await_column(world, "delivered", [1])
     equal([JOURNAL in moldau(world, args).stdout for args in ("topic list", "topic list --internal")], [False, True], "listed without and with --internal")
     world.node.stop()
     [segment] = [path for path in world.node.data.glob(f"{JOURNAL}-*/*.log") if path.stat().st_size]

@@ -27,18 +27,19 @@ def uuid_hex(text):
     return base64.urlsafe_b64decode(text + "==").hex()
 
 
-def comparable(value):
-    """Removes everything from a response that may differ between nodes. That includes records, because they contain producer ids; the interop suite
-    compares them."""
+def normalize(value):
+    """Removes everything from a response that may differ between nodes. That includes records, because they contain
+    producer ids; the interop suite compares the records instead.
+    """
     if isinstance(value, list):
-        return [comparable(v) for v in value
+        return [normalize(v) for v in value
                 if not (isinstance(v, dict) and str(v.get("name", v.get("resourceName", ""))).startswith("__"))]
     if isinstance(value, dict):
         volatile = {"supportedFeatures", "finalizedFeatures", "finalizedFeaturesEpoch", "incarnationId", "logAppendTimeMs", "clusterId",
                     "totalBytes", "usableBytes", "records"}
         if "recordErrors" in value:  # a rejected batch: Moldau's message is more detailed
             volatile.add("errorMessage")
-        return {k: comparable(v) for k, v in value.items() if k not in volatile}
+        return {k: normalize(v) for k, v in value.items() if k not in volatile}
     if isinstance(value, str):
         return re.sub(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}", "UUID", value)
     return value
@@ -62,7 +63,7 @@ def prepare(world):
         producer = Producer({"bootstrap.servers": world.bootstrap, "enable.idempotence": True})
         producer.produce("t", b"v%d" % i, b"k%d" % i, partition=0, timestamp=FIRST_TIMESTAMP + i)
         equal(producer.flush(TIMEOUT), 0, "unacknowledged records")
-        if i == 0:  # the second producer id
+        if i == 0:  # allocate the second producer id to this producer, as on the recorded node
             Producer({"bootstrap.servers": world.bootstrap, "transactional.id": "warm-up"}).init_transactions(TIMEOUT)
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "warm-up"})
     commit(consumer, [TopicPartition("t", 0, 1)])
@@ -97,8 +98,8 @@ def exchange(world, frames, substitute):
         with contextlib.suppress(ConnectionError):
             connection.send(bytes.fromhex(substitute(frame["sent"])))
         if frame.get("end") == "silence" and frame["case"].startswith("produce-"):
-            # acks=0: if the next request's response arrives first, the Produce had none and its record has been
-            # appended.
+            # With acks=0, send a second request. If its response arrives first, the Produce got no response and its
+            # record has been appended.
             connection.send(raw.request(raw.API_VERSIONS, 0, correlation=-7))
             response = outcome(connection, TIMEOUT)
             outcomes.append("silence" if response[:4] == struct.pack(">i", -7) else response)
@@ -135,11 +136,11 @@ def test_conversation(world):
     as_recorded = {topic_id: recorder["topicId"], f":{node.port}": f":{recorder['brokerPort']}",
                    f":{node.port + 1}": f":{recorder['controllerPort']}", str(node.directory): "<root>",
                    metadata_of(node.port).cluster_id: recorder["clusterId"]}
-    own = re.compile("|".join(f"{re.escape(text)}(?!\\d)" for text in as_recorded))
+    local_values = re.compile("|".join(f"{re.escape(text)}(?!\\d)" for text in as_recorded))
     differences = []
     for frame, text in zip(frames, decoded(frames, outcomes)):
-        expected = comparable(frame.get("json", frame.get("end", "a response")))
-        actual = without_extra_error_messages(expected, comparable(json.loads(own.sub(lambda found: as_recorded[found[0]], text))))
+        expected = normalize(frame.get("json", frame.get("end", "a response")))
+        actual = without_extra_error_messages(expected, normalize(json.loads(local_values.sub(lambda found: as_recorded[found[0]], text))))
         if actual != expected:
             differences.append(f"{frame['case']} ({frame['note']}, {frame['listener']})\n"
                                f"  expected {shortened(json.dumps(expected), 600)}\n  actual   {shortened(json.dumps(actual), 600)}")

@@ -1,9 +1,9 @@
-"""The table's requests: at least one per API.
+"""The requests that test_roles.py sends to each role: one Row per request, and at least one per API.
 
 A request is built from its schema. Each struct array gets one element. Each field gets the value of
 `PARENT__NAME` or `NAME` in the row or in COMMON, or else its default. A value may be a function of the Cell. A
-row's response must not depend on which rows were sent before, so any resource it creates is named NEW, which is
-unique per request.
+row's response must not depend on which rows were sent before, so any resource that a row creates is named NEW,
+which is unique per request.
 """
 import dataclasses
 import struct

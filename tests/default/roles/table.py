@@ -1,7 +1,8 @@
 """The text format of a response table.
 
 A cell is (row, layout, state, role, version). Each row name is followed by lines of the form `  LABELS:
-RESPONSE`. The labels select cells: in each dimension the listed values, or all values if none is listed.
+RESPONSE`. The labels select the cells that have this response. If a line lists no label of some dimension, it
+applies to all values of that dimension.
 """
 import collections
 import itertools
@@ -55,7 +56,7 @@ def table_text(cells, is_excerpt=False):
         used = [set(labels) for labels in (DIMENSIONS if is_excerpt else zip(*itertools.chain(*responses.values())))]
         for response, coordinates in responses.items():
             for block in blocks_of(coordinates):
-                labels = [label for dimension, chosen, every in zip(DIMENSIONS, block, used) if chosen != every
+                labels = [label for dimension, chosen, all_labels in zip(DIMENSIONS, block, used) if chosen != all_labels
                          for label in dimension if label in chosen]
                 lines.append(f"  {' '.join(labels) or 'all'}: {response}")
     return "".join(line + "\n" for line in lines)

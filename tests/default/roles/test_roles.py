@@ -91,7 +91,7 @@ class Table:
         self.nodes = {**dict(zip(BROKER_ROLES, self.cluster.brokers)), "active": active, "standby": standby}
 
     def states(self):
-        """Brings broker 4 into each state in turn, and yields its name."""
+        """Brings broker 4 into each state in turn, and yields the name of that state."""
         def cordon(value):
             self.nodes["away"] = self.victim
             self.versions["away"] = self.versions["leader"]
@@ -172,7 +172,7 @@ def record(table):
     cells = {}
     for state in table.states():
         earlier, actual = None, table.responses(state, table.requests())
-        for _ in range(5):  # until every node has applied everything
+        for _ in range(5):  # repeat until two consecutive rounds agree
             time.sleep(2)
             earlier, actual = actual, table.responses(state, table.requests())
             if actual == earlier:
@@ -180,8 +180,8 @@ def record(table):
         equal(table_text(dict(actual.items() - earlier.items())), "", "responses that keep changing")
         cells.update(actual)
     known = read_table(RECORDED) if RECORDED.exists() else {}
-    every = [(row, layout, *rest) for row, _, *rest in cells for layout in LAYOUTS]
-    RECORDED.write_text(table_text({cell: text for cell in every if (text := cells.get(cell) or known.get(cell))}))
+    all_cells = [(row, layout, *rest) for row, _, *rest in cells for layout in LAYOUTS]
+    RECORDED.write_text(table_text({cell: text for cell in all_cells if (text := cells.get(cell) or known.get(cell))}))
 
 
 def compare(table, state, expected):
@@ -189,10 +189,10 @@ def compare(table, state, expected):
     requests, deadline = list(table.requests()), time.monotonic() + TIMEOUT
     while requests:
         actual = table.responses(state, requests)
-        wrong = {cell: text for cell, text in actual.items() if text != expected.get(cell)}
-        requests = [entry for entry, cell in zip(requests, actual) if cell in wrong]
-        expected_cells = {cell: expected.get(cell, "not recorded") for cell in wrong}
-        check(not wrong or time.monotonic() < deadline, f"with broker 4 {state}, expected\n{table_text(expected_cells, True)}\nactual\n{table_text(wrong, True)}")
+        mismatches = {cell: text for cell, text in actual.items() if text != expected.get(cell)}
+        requests = [entry for entry, cell in zip(requests, actual) if cell in mismatches]
+        expected_cells = {cell: expected.get(cell, "not recorded") for cell in mismatches}
+        check(not mismatches or time.monotonic() < deadline, f"with broker 4 {state}, expected\n{table_text(expected_cells, True)}\nactual\n{table_text(mismatches, True)}")
         time.sleep(0.05)
 
 
