@@ -124,7 +124,8 @@ def check_kills_while_cleaning(world, kills):
             writer = Writer(node, number)
             writer.start()
             cleaned = cleaner_passes(node)
-            # A kill before the first compaction would test nothing, so wait for one, however slow the machine.
+            # A kill before the first compaction would test nothing, so wait for a cleaner pass, however slow the
+            # machine is.
             eventually(lambda: cleaner_passes(node) > cleaned, f"round {round_number}: a cleaner pass has completed")
             time.sleep(random.uniform(0.2, 0.9))
             node.kill()

@@ -32,7 +32,8 @@ def check_kills(world, kills):
         equal((violations + load.violations)[:10], [], f"violations {when}")
 
     for number in range(1, kills + 1):
-        # A kill before the first acknowledgement would test nothing, so wait for one, however slow the machine.
+        # A kill before the first acknowledgment would test nothing, so wait for an acknowledged record, however slow
+        # the machine is.
         records, commits = ledger.acknowledged_count(), load.commits
         eventually(lambda: ledger.acknowledged_count() > records, f"round {number}: an acknowledged record")
         if number % 5 == 0:

@@ -1,4 +1,4 @@
-"""A node with a hung shard reports it and fails its liveness probe."""
+"""A node reports a hung shard and fails its liveness probe."""
 import contextlib
 import ctypes
 import os
@@ -42,6 +42,6 @@ def test_hung_shard(world):
     with stopped_thread(node.process.pid):  # the first thread is shard 0
         eventually(lambda: "failed: shard 0 has not responded" in probe(node, "/health")[1], "/health reports the shard")
         equal((probe(node, "/health")[0], probe(node, "/ready")[0]), (503, 503), "health and readiness")
-        check(node.metric("moldau_hung_shards") >= 1, "the metric")
+        check(node.metric("moldau_hung_shards") >= 1, "moldau_hung_shards does not count the shard")
         eventually(lambda: "shard 0 has not responded" in node.output(), "the log reports the shard")
     eventually(lambda: probe(node, "/health") == (200, "ok\n"), "the node is healthy again")

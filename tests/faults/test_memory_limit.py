@@ -33,7 +33,7 @@ def describe_configs(count):
 
 
 def commit(node, group, partitions, metadata=""):
-    """Returns the error codes."""
+    """Commits offsets for the group and returns the set of OffsetCommit error codes."""
     raw.round_trip(node.port, raw.request(10, 0, raw.string("group")))
     offsets = b"".join(struct.pack(">iq", index, 0) + raw.string(metadata) for index in partitions)
     response = raw.round_trip(node.port, raw.request(8, 2, raw.string(group) + struct.pack(">i", -1) + raw.string("") + struct.pack(">qi", -1, 1) +
@@ -85,7 +85,7 @@ def test_combined_memory_pressure(world):
     for topic in decompressing_topics:
         equal(raw.produce(node.port, topic, many_headers).error, 0, f"the error for 14 MB of headers in {topic}")
         equal(raw.produce(node.port, topic, too_large).error, MESSAGE_TOO_LARGE, f"the error for 100 MiB in {topic}")
-    equal(raw.produce(node.port, "plain", too_large).error, 0, "the error for 100 MiB in a topic that only stores them")
+    equal(raw.produce(node.port, "plain", too_large).error, 0, "the error for 100 MiB in a topic that stores batches unchanged")
     check_peak(node)
 
 
@@ -117,7 +117,7 @@ def test_metrics_scrape_with_many_offsets(world):
 
 
 def init_producer(node, transactional_id):
-    """Returns the error code."""
+    """Sends InitProducerId and returns its error code."""
     raw.round_trip(node.port, raw.request(10, 1, raw.string(transactional_id) + b"\1"))
     return struct.unpack(">h", raw.round_trip(node.port, raw.request(22, 0, raw.string(transactional_id) + struct.pack(">i", 1000)))[-12:-10])[0]
 
@@ -132,11 +132,11 @@ def test_stored_offsets_raise_the_memory_alarm(world):
 
     eventually(lambda: not any(commit(node, "running", range(200))), "the offsets are committed")
     eventually(lambda: init_producer(node, "running") == 0, "the producer is initialized")
-    equal(produce(1, 0), 0, "the error for a producer")
+    equal(produce(1, 0), 0, "Produce error code before the alarm")
     groups = [f"group-{number}" for number in range(800)]  # 640 MB in total
     for group in groups:
         commit(node, group, range(200), "m" * 4000)
-    equal(node.metric("moldau_memory_alarm"), 1.0, "the metric")
+    equal(node.metric("moldau_memory_alarm"), 1.0, "moldau_memory_alarm")
     check("memory alarm" in node.http("/health"), "/health does not report the alarm")
     equal(commit(node, "new", range(1)), {COORDINATOR_LOAD_IN_PROGRESS}, "the error for a new offset")
     equal(commit(node, "running", range(200), "m" * 4000), {0}, "the error for longer metadata in a known group")
@@ -171,7 +171,7 @@ def test_client_telemetry_memory_is_bounded(world):
         for _ in range(8000):
             connection.send(messages.encode_request("GetTelemetrySubscriptions", 0, {}, client=client))
             connection.receive()
-    check(node.peak_mib() < 100, f"peak memory was {node.peak_mib()} MiB with the client instances")
+    check(node.peak_mib() < 100, f"peak memory was {node.peak_mib()} MiB after registering the client instances")
     labels = b"".join(field(7, field(1, b"k%d" % number) + field(2, field(1, b'"' * 50))) for number in range(16))
     report = field(1, field(2, field(2, field(1, b"name") + field(5, field(1, labels) * 900))))
     for _ in range(50):

@@ -21,9 +21,9 @@ def test_leaders_are_killed_under_load(world):
     """Kills each node in turn, which takes down leaders of the schedule topic, the target and the journal."""
     cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
     cluster.start()
-    replicas, safe = replicas_on(cluster.brokers, 3), {"min.insync.replicas": "2"}
-    cluster.create_topic(TARGET, [brokers[::-1] for brokers in replicas], safe | {"message.timestamp.type": "LogAppendTime"})
-    cluster.create_topic(SCHEDULE, replicas, safe | {"moldau.schedule.target": TARGET})
+    replicas, min_isr_config = replicas_on(cluster.brokers, 3), {"min.insync.replicas": "2"}
+    cluster.create_topic(TARGET, [brokers[::-1] for brokers in replicas], min_isr_config | {"message.timestamp.type": "LogAppendTime"})
+    cluster.create_topic(SCHEDULE, replicas, min_isr_config | {"moldau.schedule.target": TARGET})
     with ScheduledLoad(cluster) as load:
         for broker in cluster.brokers * world.options.scale:
             load.await_delivery()
@@ -43,8 +43,8 @@ def deliver_every_other(node):
 
 
 def empty_target(leader, replicas):
-    """Deletes the target's records and waits for the log start offset checkpoints, without which a crash would
-    resurrect them.
+    """Deletes the target topic's records and waits for the log start offset checkpoints. Without those checkpoints,
+    a crash would resurrect the deleted records.
     """
     delete_records(leader, TARGET, len(EARLY))
     for file in (node.data / "log-start-offset-checkpoint" for node in replicas):
@@ -63,7 +63,7 @@ def test_target_was_emptied_before_a_crash(world):
 
 
 def test_target_was_compacted_before_a_crash(world):
-    """Another producer's record has superseded all delivered records."""
+    """Records are not delivered twice even though compaction has removed them from the target topic."""
     node = world.node = world.start_node(log_cleaner_backoff_ms=100)
     create(world, target_configs={"cleanup_policy": "compact", "segment_ms": 1, "min_cleanable_dirty_ratio": 0}, delay_ms=DAY_MS)
     deliver_every_other(node)

@@ -1,5 +1,5 @@
-"""Fills a node that has a 512 MiB memory limit with groups, offsets, transactions or metadata, then requests all of
-it.
+"""Fills a node that has a 512 MiB memory limit with groups, offsets, transactions or metadata, then sends requests
+that read all of that state.
 """
 import contextlib
 import itertools
@@ -59,7 +59,7 @@ def group_ids_for(coordinator):
     return (group for group in ids if sum(31 ** position * ord(digit) for position, digit in enumerate(reversed(group))) % 8 == coordinator)
 
 
-def fill(node, groups, metadata):
+def commit_until_alarm(node, groups, metadata):
     """Commits offsets for new groups until the memory alarm rejects a commit. Returns the group ids."""
     return list(itertools.takewhile(lambda group: not any(commit(node, group, range(200), metadata)), itertools.islice(groups, 1000)))
 
@@ -70,7 +70,7 @@ def test_one_large_group(node, kind):
     for group, members in ("large", 40), ("small", 1):
         for member in range(members):
             equal(errors([call(node, f"{kind}GroupHeartbeat", 1, groupId=group, memberId=str(member), rebalanceTimeoutMs=1000,
-                               subscribedTopicNames=topics, topicPartitions=[])]), {None}, "the error for a member")
+                               subscribedTopicNames=topics, topicPartitions=[])]), {None}, "heartbeat error code")
     for group, error in ("large", TOO_LARGE), ("small", None):
         equal(errors(call(node, f"{kind}GroupDescribe", 1, groupIds=[group])["groups"]), {error}, f"the error for the {group} group")
     send_concurrently(node, f"{kind}GroupDescribe", 1, groupIds=["large"])
@@ -82,24 +82,24 @@ def test_many_classic_groups(node):
         joined = call(node, "JoinGroup", 3, groupId=group, sessionTimeoutMs=600_000, rebalanceTimeoutMs=600_000, protocolType="other",
                       protocols=[{"name": "p", "metadata": bytes(900_000)}])
         equal(call(node, "SyncGroup", 2, groupId=group, generationId=1, memberId=joined["memberId"]), {}, "the leader's SyncGroup response")
-    equal(errors(call(node, "DescribeGroups", 5, groups=groups)["groups"]), {None, RETRY}, "the errors")
+    equal(errors(call(node, "DescribeGroups", 5, groups=groups)["groups"]), {None, RETRY}, "DescribeGroups error codes")
     send_concurrently(node, "DescribeGroups", 5, groups=groups)
 
 
 def test_retries_fetch_all_offsets(node):
-    left = groups = [{"groupId": group, "topics": None} for group in fill(node, map(str, itertools.count()), "m" * 4000)]
+    remaining = groups = [{"groupId": group, "topics": None} for group in commit_until_alarm(node, map(str, itertools.count()), "m" * 4000)]
     equal({group["lag"] for group in json.loads(node.http("/api/groups"))}, {0, None}, "known and unknown lags in the console")
-    while left:
-        fetched = call(node, "OffsetFetch", 8, groups=left)["groups"]
+    while remaining:
+        fetched = call(node, "OffsetFetch", 8, groups=remaining)["groups"]
         equal({len(group["topics"][0]["partitions"]) for group in fetched if group.get("errorCode") != RETRY}, {200}, "offsets per group")
-        left = [{"groupId": group["groupId"], "topics": None} for group in fetched if "errorCode" in group]
+        remaining = [{"groupId": group["groupId"], "topics": None} for group in fetched if "errorCode" in group]
     send_concurrently(node, "OffsetFetch", 8, groups=groups)
 
 
 def test_list_groups_with_long_ids(node):
     for number in range(3000):
         call(node, "JoinGroup", 4, groupId=f"{number:032000}", sessionTimeoutMs=600_000, protocolType="other", protocols=[{"name": "p"}])
-    equal(call(node, "ListGroups", 5).get("errorCode"), TOO_LARGE, "the error for all groups")
+    equal(call(node, "ListGroups", 5).get("errorCode"), TOO_LARGE, "error code for listing all groups")
     equal(call(node, "ListGroups", 5, statesFilter=["Stable"]), {}, "the stable groups")
     listed = command(node, "group", "list")
     check("0" * 100 in listed.stdout and "the list is incomplete" in listed.stderr, "the command did not print a partial list")
@@ -109,7 +109,7 @@ def test_list_groups_with_long_ids(node):
 def test_list_transactions_with_long_ids(node):
     for number in range(6000):
         eventually(lambda: init_producer(node, f"{number:<32000}") == 0, "the producer is initialized")
-    equal(call(node, "ListTransactions", 2).get("errorCode"), TOO_LARGE, "the error for all transactions")
+    equal(call(node, "ListTransactions", 2).get("errorCode"), TOO_LARGE, "error code for listing all transactions")
     listed = call(node, "ListTransactions", 2, transactionalIdPattern="12.. .*")["transactionStates"]
     equal(sorted(int(state["transactionalId"].strip()) for state in listed), [12, *range(120, 130), *range(1200, 1300)], "the ids that match")
     send_concurrently(node, "ListTransactions", 2)
@@ -121,7 +121,7 @@ def test_deleting_all_offsets_at_once(node, what):
     for group in groups:
         equal(commit(node, group, range(200)), {0}, "OffsetCommit error codes")
     if what == "groups":
-        equal(errors(call(node, "DeleteGroups", 2, groupsNames=groups + list("abcdefgh"))["results"]), {None}, "the errors")
+        equal(errors(call(node, "DeleteGroups", 2, groupsNames=groups + list("abcdefgh"))["results"]), {None}, "DeleteGroups error codes")
     else:
         call(node, "DeleteTopics", 4, topicNames=["topic"], timeoutMs=60_000)
     eventually(lambda: "moldau_group_committed_offset{" not in node.http("/metrics"), "the offsets are gone")
@@ -134,7 +134,7 @@ def test_group_configs_are_limited(node):
         return errors(call(node, "IncrementalAlterConfigs", 1, resources=[
             {"resourceType": 32, "resourceName": f"{number:030000}", "configs": [setting]} for number in range(first, first + 20)])["responses"])
 
-    equal([alter(first, 0) for first in range(0, 140, 20)], [{None}] * 6 + [{"POLICY_VIOLATION"}], "the errors")
+    equal([alter(first, 0) for first in range(0, 140, 20)], [{None}] * 6 + [{"POLICY_VIOLATION"}], "IncrementalAlterConfigs error codes")
     equal((alter(0, 1), alter(120, 0)), ({None}, {None}), "error codes for removing some configs and adding others")
 
 
@@ -162,11 +162,11 @@ def test_long_share_group_id_is_rejected(node):
 
 
 def test_memory_freed_by_one_shard_is_reused_by_another(node):
-    groups = fill(node, group_ids_for(0), "m" * 3000)
+    groups = commit_until_alarm(node, group_ids_for(0), "m" * 3000)
     check("Broker 1 has a memory alarm" in command(node, "doctor").stdout, "the doctor does not report the alarm")
     call(node, "DeleteGroups", 2, groupsNames=[group for position, group in enumerate(reversed(groups)) if position % 20])
     eventually(lambda: node.metric("moldau_memory_alarm") == 0, "the alarm is cleared")
-    check(len(fill(node, group_ids_for(1), "m" * 4000)) > 100, "the memory was not reused")
+    check(len(commit_until_alarm(node, group_ids_for(1), "m" * 4000)) > 100, "the memory was not reused")
     check_peak(node)
 
 
@@ -190,10 +190,12 @@ def test_offsets_set_right_after_share_group_deletion_survive(node):
 
 
 def test_highest_memory_alarm_level(world, node):
-    """A node that is full restarts with a lower memory limit."""
+    """Reaches the highest alarm level by filling a node's memory with offsets, then restarting it with a lower
+    memory limit.
+    """
     eventually(lambda: init_producer(node, "running") == 0, "the coordinator is loaded")
     producer = call(node, "InitProducerId", 1, transactionalId="running", transactionTimeoutMs=60_000)
-    fill(node, group_ids_for(0), "m" * 4000)
+    commit_until_alarm(node, group_ids_for(0), "m" * 4000)
     node.stop()
     tls_port = node.port + 3
     node.properties["listeners"] += f",SSL://127.0.0.1:{tls_port}"

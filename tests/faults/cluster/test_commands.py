@@ -50,7 +50,7 @@ def check_drain(cluster, new_broker):
     output = next((line for line in draining.stdout if "drained" in line), None)
     check(output, "the command exited before the broker was drained")
     equal(json.loads(output), {"broker": NEW_BROKER, "drained": True, "voter": False, "stopped": False}, "the output")
-    check(not any(NEW_BROKER in held for held in replicas(cluster, "arranged")), "the broker is not empty")
+    check(not any(NEW_BROKER in replica_ids for replica_ids in replicas(cluster, "arranged")), "the broker is not empty")
     new_broker.stop()
     equal(result_of(draining), (0, {"broker": NEW_BROKER, "unregistered": True}), "the result of the drain")
     check(NEW_BROKER not in [b["broker"] for b in cluster_command(cluster, "brokers")[1]], "the broker is still registered")
@@ -82,8 +82,8 @@ def check_settings(cluster):
 
 
 def check_outage(cluster):
-    """A stopped broker shows as fenced and leaves a partition under min ISR. Once it is back, `elect` restores the
-    preferred leader.
+    """A stopped broker shows as fenced and leaves a partition under min ISR. Once the broker is back, `elect`
+    restores the preferred leader.
     """
     first, second, third = cluster.brokers
     cluster.create_topic("led", [[second.number, first.number]], {"min.insync.replicas": "2"})

@@ -22,12 +22,12 @@ NEWEST_METADATA_VERSION = 33
 # Clients of every kind. The copier is a transactional consume-transform-produce loop.
 JAVA = ({"kind": "producer", "name": "java"}, {"kind": "transactions", "name": "transactions"},
         {"kind": "copier", "name": "copier", "group": "copying-group", "to": "copies"})
-# The harness lowers these for other tests. These tests use the defaults.
+# The harness lowers these configs for other tests. The tests in this file use the default values.
 LOWERED_CONFIGS = ("broker.session.timeout.ms", "broker.heartbeat.interval.ms", "transaction.state.log.min.isr")
 
 
 class Nemesis:
-    """Three combined-mode nodes and their clients. Most methods are faults to pass to inject()."""
+    """Injects faults into three combined-mode nodes under client load. Most methods are faults to pass to inject()."""
 
     def __init__(self, cluster, traffic, volumes):
         self.cluster, self.traffic, self.volumes = cluster, traffic, volumes
@@ -64,7 +64,7 @@ class Nemesis:
         self.block((other.number, node.number) for other in self.others(node))
 
     def partially_partitioned(self, node):
-        """The node and one other cannot reach each other. The third can reach both."""
+        """Partitions the node from one other node. The third node can still reach both."""
         pair = node.number, self.others(node)[0].number
         self.block([pair, pair[::-1]])
 
@@ -77,8 +77,8 @@ class Nemesis:
         self.cluster.start()
 
     def inject(self, fault, node):
-        """Injects a fault, waits until every partition accepts writes despite it, then heals the network and frees
-        disk space.
+        """Injects a fault, waits until every partition accepts writes despite the fault, then heals the network and
+        frees disk space.
         """
         self.cluster.ensure_healthy()
         print(f"{time.strftime('%T')} node {node.number} {fault.__name__.replace('_', ' ')}")
@@ -86,7 +86,7 @@ class Nemesis:
         self.traffic.await_writes()
         self.cluster.network.heal()
         for volume in self.volumes:
-            volume.make_room()
+            volume.free_up_space()
 
 
 FAULTS = (Nemesis.killed, Nemesis.stopped, Nemesis.frozen, Nemesis.isolated, Nemesis.unreachable, Nemesis.outbound_dropped, Nemesis.inbound_dropped, Nemesis.partially_partitioned,
@@ -139,7 +139,7 @@ def test_crashes_and_rolling_restart(world):
     with fault_test(world) as nemesis:
         controller = active_controller(nemesis.cluster)
         leader, _ = nemesis.others(controller)
-        # A restarted node is only a follower: no preferred leader election runs this soon.
+        # The second kill hits a follower: a restarted node does not regain leadership this soon.
         for node in (leader, leader, controller):
             nemesis.inject(Nemesis.killed, node)
         nemesis.inject(Nemesis.all_killed, leader)

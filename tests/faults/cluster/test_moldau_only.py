@@ -43,12 +43,12 @@ def test_possibly_deposed_coordinator(world):
     eventually(lambda: transaction_coordinator(cluster.broker_under_test.port, "paying") > 0, "the transactional id has a coordinator")
     coordinator = cluster.broker(transaction_coordinator(cluster.broker_under_test.port, "paying"))
     producer = eventually(lambda: init_producer(coordinator.port, "paying"), "the producer has an id")
-    # To a deposed coordinator, a transaction begun on its successor looks the same as no transaction.
+    # A deposed coordinator cannot distinguish a transaction begun on its successor from no transaction at all.
     eventually(lambda: end_txn_error(coordinator.port, "paying", producer) == INVALID_TXN_STATE, "a confirmed coordinator returns INVALID_TXN_STATE")
     for node in cluster.brokers:
         if node is not coordinator:
             node.freeze()
-    # Messages already in flight from the other nodes may still confirm its leadership once.
+    # Messages already in flight from the other nodes may confirm the coordinator's leadership once more, so retry.
     eventually(lambda: end_txn_error(coordinator.port, "paying", producer) == NOT_COORDINATOR, "an isolated coordinator returns NOT_COORDINATOR")
 
 

@@ -28,7 +28,7 @@ PROPERTIES = {"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms
 
 
 class Scenario:
-    """Three combined-mode nodes, and a partition led by the victim."""
+    """Three combined-mode nodes, and a partition led by the victim (the node whose files will be corrupted)."""
 
     def __init__(self, world):
         self.cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
@@ -68,8 +68,8 @@ class Scenario:
         return sorted((self.victim.data / directory).glob("*.log"))
 
     def remaining_problems(self):
-        """Describes why the victim is not yet an identical in-sync replica. Returns None if it is one, or has
-        exited.
+        """Describes why the victim is not yet an identical in-sync replica. Returns None if the victim has recovered
+        or has exited.
         """
         for node in self.healthy:
             check(node.running(), f"{node} exited:\n{node.output()}")
@@ -87,7 +87,7 @@ class Scenario:
         return self.cluster.metadata(self.healthy[0]).topics[TOPIC][0].leader == VICTIM
 
 
-def last_batch(segment):
+def last_batch_position(segment):
     """Returns the position of a segment's last batch."""
     data, position = segment.read_bytes(), 0
     while (end := position + 12 + struct.unpack_from(">i", data, position + 8)[0]) < len(data):
@@ -95,7 +95,7 @@ def last_batch(segment):
     return position
 
 
-def flip(file, position):
+def flip_bit(file, position):
     with open(file, "r+b") as f:
         f.seek(position)
         byte = f.read(1)[0]
@@ -103,25 +103,25 @@ def flip(file, position):
         f.write(bytes([byte ^ 1]))
 
 
-def epoch_in_metadata_log(scenario):
+def corrupt_metadata_epoch(scenario):
     segment = scenario.segments(METADATA)[-1]
-    flip(segment, last_batch(segment) + LEADER_EPOCH + 1)
+    flip_bit(segment, last_batch_position(segment) + LEADER_EPOCH + 1)
 
 
-def epoch_in_partition(scenario):
+def corrupt_partition_epoch(scenario):
     segment = scenario.segments(PARTITION)[-1]
-    flip(segment, last_batch(segment) + LEADER_EPOCH + 2)
+    flip_bit(segment, last_batch_position(segment) + LEADER_EPOCH + 2)
 
 
-def base_offset(scenario):
+def corrupt_base_offset(scenario):
     segment = scenario.segments(PARTITION)[-1]
-    flip(segment, last_batch(segment) + BASE_OFFSET + 6)
+    flip_bit(segment, last_batch_position(segment) + BASE_OFFSET + 6)
 
 
-def short_segment(scenario):
+def truncated_segment(scenario):
     segment = scenario.segments(PARTITION)[-1]
     with open(segment, "r+b") as f:
-        f.truncate(last_batch(segment))
+        f.truncate(last_batch_position(segment))
 
 
 def missing_segment(scenario):
@@ -133,14 +133,14 @@ def missing_partition(scenario):
     shutil.rmtree(scenario.victim.data / PARTITION)
 
 
-def older_volume(scenario):
+def restored_old_backup(scenario):
     scenario.victim.wipe()
     shutil.copytree(scenario.backup, scenario.victim.data)
 
 
 @pytest.mark.parametrize("corruption, when", [
-    (epoch_in_metadata_log, "stopped"), (missing_segment, "stopped"), (epoch_in_partition, "killed"), (base_offset, "killed"),
-    (short_segment, "last_to_stop"), (missing_partition, "killed"), (older_volume, "last_to_stop"), (base_offset, "running")])
+    (corrupt_metadata_epoch, "stopped"), (missing_segment, "stopped"), (corrupt_partition_epoch, "killed"), (corrupt_base_offset, "killed"),
+    (truncated_segment, "last_to_stop"), (missing_partition, "killed"), (restored_old_backup, "last_to_stop"), (corrupt_base_offset, "running")])
 def test_one_corrupt_node(world, corruption, when):
     scenario = Scenario(world)
     scenario.set_up()
@@ -195,9 +195,9 @@ def test_corruption_between_appends_on_busy_leader(world, corruption):
     try:
         eventually(lambda: any(file.stat().st_size > 10_000 for file in scenario.segments(PARTITION)), "the leader appends")
         segment = scenario.segments(PARTITION)[0]
-        position = last_batch(segment)
+        position = last_batch_position(segment)
         eventually(lambda: segment.stat().st_size > position + 50_000, "the followers have this batch")
-        flip(segment, position + BASE_OFFSET + 6) if corruption == "base offset" else os.truncate(segment, position)
+        flip_bit(segment, position + BASE_OFFSET + 6) if corruption == "base offset" else os.truncate(segment, position)
         before = len(scenario.written)
         eventually(lambda: len(scenario.written) > before + 500, "the producer continues")
     finally:

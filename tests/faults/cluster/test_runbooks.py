@@ -37,11 +37,11 @@ class Drill:
         (self.cluster.directory / "moldau").symlink_to(moldau_binary().absolute())
         for node in self.cluster.brokers:
             node.properties.pop("transaction.state.log.min.isr")  # the harness lowers it for other tests
-            self.insert_disk(node)
+            self.replace_disk(node)
         self.cluster.start()
         self.cluster.create_topic("orders", replicas_on(self.cluster.brokers, 3))
 
-    def insert_disk(self, node):
+    def replace_disk(self, node):
         """Replaces a node's disk with a new, empty one."""
         self.volumes.append(Volume(node.directory, f"disk{len(self.volumes)}", DISK_MB))
         node.data.unlink(missing_ok=True)
@@ -115,23 +115,23 @@ class Drill:
         for number in numbers:
             self.cluster.broker(number).kill()
 
-    def lose(self, *numbers):
+    def destroy_machines(self, *numbers):
         """Destroys the nodes and their disks, and prepares replacement machines."""
         self.kill(*numbers)
         for number in numbers:
-            self.insert_disk(self.cluster.broker(number))
+            self.replace_disk(self.cluster.broker(number))
 
     def node_down(self):
         self.kill(2)
 
     def machine_lost(self):
-        self.lose(2)
+        self.destroy_machines(2)
 
     def no_controller(self):
         self.kill(2, 3)
 
     def disks_lost(self):
-        self.lose(2, 3)
+        self.destroy_machines(2, 3)
         eventually(lambda: not self.cluster.broker(1).metric("moldau_active_controller"),
                    "the surviving controller has resigned, so it cannot lead the replacements")
 
@@ -149,8 +149,8 @@ class Drill:
     def disk_full(self):
         self.volume(self.cluster.broker(2)).fill()
 
-    def disk_emptied(self):
-        self.volume(self.cluster.broker(2)).make_room()
+    def disk_space_freed(self):
+        self.volume(self.cluster.broker(2)).free_up_space()
 
     def disk_failed(self):
         node = self.cluster.broker(2)
@@ -158,7 +158,7 @@ class Drill:
         self.write()
         node.process.wait(TIMEOUT)
         node.process = None
-        self.insert_disk(node)
+        self.replace_disk(node)
 
     def network_partitioned(self):
         for other in (1, 3):
@@ -174,7 +174,7 @@ class Drill:
         self.moldau("consume", "invoices", "-g", "billing", "--from-beginning", "-e")
         self.write("invoices")
 
-    def nothing(self):
+    def no_fault(self):
         """For incidents that cannot be reproduced in seconds. The commands must still work."""
 
 
@@ -184,15 +184,15 @@ INCIDENTS = {
     "under-min-isr.md": {"Produce requests are rejected": Drill.under_min_isr},
     "no-leader.md": {"A partition has no leader": Drill.no_leader},
     "no-controller.md": {"The controller quorum is lost": Drill.no_controller, "If the disks are also lost": Drill.disks_lost},
-    "disk.md": {"A disk is full or has failed": Drill.disk_full, "After freeing space": Drill.disk_emptied,
+    "disk.md": {"A disk is full or has failed": Drill.disk_full, "After freeing space": Drill.disk_space_freed,
                 "The disk has failed": Drill.disk_failed},
     "network-partition.md": {"Network partition": Drill.network_partitioned, "After connectivity is restored": Drill.network_healed},
-    "under-replicated.md": {"A replica does not catch up": Drill.nothing},
+    "under-replicated.md": {"A replica does not catch up": Drill.no_fault},
     "consumer-lag.md": {"A consumer group is lagging": Drill.group_lagging},
 }
 
 
-def comparable(text):
+def normalize(text):
     """Masks values that vary between runs: ids, byte counts, times, and the active controller."""
     text = re.sub(r"(?<=Cluster )\S{22}", "ID", text)
     text = re.sub(r"(controller +)\d", r"\1N", text)
@@ -209,11 +209,11 @@ def check_command(drill, command, expected):
     """
     deadline = time.monotonic() + TIMEOUT
     code, actual = drill.run(command)
-    while expected and POLLED_COMMANDS.search(command) and comparable(actual) != comparable(expected) and time.monotonic() < deadline:
+    while expected and POLLED_COMMANDS.search(command) and normalize(actual) != normalize(expected) and time.monotonic() < deadline:
         time.sleep(0.2)
         code, actual = drill.run(command)
     if expected:
-        equal(comparable(actual), comparable(expected), f"the output of {command}")
+        equal(normalize(actual), normalize(expected), f"the output of {command}")
     else:
         equal(code, 0, f"the exit code of {command}, which printed {actual}")
 

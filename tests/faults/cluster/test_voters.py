@@ -9,7 +9,7 @@ def check_take_over(cluster, survivor, lost):
     """All disks but one are lost. After `storage take-over` the survivor continues alone, and the other nodes rejoin
     it.
     """
-    subprocess.run([survivor.program, "topic", "delete", "without-the-first", "--yes", "-b", survivor.bootstrap], check=True)  # the survivor has no replica of it
+    subprocess.run([survivor.program, "topic", "delete", "without-the-first", "--yes", "-b", survivor.bootstrap], check=True)  # the survivor has no replica of this topic
     cluster.create_topic("kept", replicas_on(cluster.brokers, 3))
     records = [f"key-{i}:{i}" for i in range(300)]
     subprocess.run([survivor.program, "produce", "kept", "-K", ":", "-b", survivor.bootstrap], input="\n".join(records), text=True, check=True)
@@ -19,7 +19,8 @@ def check_take_over(cluster, survivor, lost):
         node.wipe()
     subprocess.run([survivor.program, "storage", "take-over", "--yes", "-c", survivor.properties_file], check=True)
     cluster.start()
-    # The previous leaders may have had more records than the survivor, so it needs an explicit unclean election.
+    # The previous leaders may have had more records than the survivor, so the survivor can lead only after an explicit
+    # unclean election.
     eventually(lambda: all(p.leader < 0 for p in cluster.metadata(survivor).topics["kept"].values()), "the partitions have no leader")
     for partition in range(3):
         subprocess.run([survivor.program, "cluster", "elect", "--unclean", "--yes", "--topic", "kept", "--partition", str(partition),
@@ -37,7 +38,9 @@ def check_take_over(cluster, survivor, lost):
 
 
 def test_grow_quorum(world):
-    """kafka-metadata-quorum grows the quorum from one voter to three, which then survives the loss of the first."""
+    """kafka-metadata-quorum grows the quorum from one voter to three. The quorum then survives the loss of the
+    original voter.
+    """
     cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
     first, *others = cluster.brokers
     for node in cluster.brokers:

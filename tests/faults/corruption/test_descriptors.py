@@ -46,7 +46,9 @@ def test_many_partitions(world):
 
 
 def test_one_fetch_of_more_partitions_than_descriptors(world):
-    """The response has records for some partitions, and no errors."""
+    """A Fetch for more partitions than the node has file descriptors returns records for some partitions, and no
+    errors.
+    """
     node, count = world.new_node(), TOPICS * PARTITIONS
     limit_descriptors(node)
     world.node = node
@@ -64,4 +66,4 @@ def test_one_fetch_of_more_partitions_than_descriptors(world):
         error, size = struct.unpack_from(">4xh20xi", response, position)
         results.add((error, size > 0))
         position += 30 + max(size, 0)
-    equal(results, {(0, True), (0, False)}, "the errors, and whether there are records")
+    equal(results, {(0, True), (0, False)}, "distinct (error code, has records) pairs")

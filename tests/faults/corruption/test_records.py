@@ -61,7 +61,7 @@ def kcat(node, offset):
     return [int(line) for line in result.stdout.split()], result.returncode, result.stderr
 
 
-def test_readers(world):
+def test_consumers_get_corrupt_message_and_can_skip_batch(world):
     """The Java client, librdkafka and kcat get CORRUPT_MESSAGE for a corrupt batch and can read all other records."""
     with world.new_node(moldau_scrub_bytes_per_second="0") as node:
         node.start()
@@ -83,8 +83,8 @@ def test_readers(world):
         consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", "enable.auto.commit": False, "check.crcs": True,
                              "fetch.message.max.bytes": 20000, "log_level": 0})
         consumer.assign([TopicPartition(TOPIC, 0, 0)])
-        got, rejected, deadline = [], [], time.monotonic() + TIMEOUT
-        while len(got) < len(intact) and time.monotonic() < deadline:
+        received, rejected, deadline = [], [], time.monotonic() + TIMEOUT
+        while len(received) < len(intact) and time.monotonic() < deadline:
             message = consumer.poll(1)
             if message is None:
                 continue
@@ -94,9 +94,9 @@ def test_readers(world):
                     consumer.seek(TopicPartition(TOPIC, 0, last + 1))
                 rejected.append(message.offset())
             else:
-                got.append(message.offset())
+                received.append(message.offset())
         consumer.close()
-        equal(got, intact, "offsets that librdkafka read")
+        equal(received, intact, "offsets that librdkafka read")
         check(rejected and set(rejected) == {first}, f"librdkafka got errors at offsets {rejected}")
 
         offsets, code, output = kcat(node, 0)
@@ -174,7 +174,7 @@ def test_bit_rot_while_running(world):
         node.stop()
 
 
-def test_groups(world):
+def test_corrupt_offsets_partition_affects_only_its_groups(world):
     """Corruption in __consumer_offsets affects only the groups in that partition."""
 
     def member(group, **more):
@@ -203,7 +203,7 @@ def test_groups(world):
         node.stop()
 
 
-def test_commands(world):
+def test_salvage_and_repair_index_commands(world):
     """`log salvage` copies the valid batches and rejects a directory in use. `log repair-index` rebuilds a corrupt
     index.
     """
@@ -219,7 +219,7 @@ def test_commands(world):
         node.stop()
         file = middle_segment(node)
         position, _, first, last = batches(file)[9]
-        flip_bit(file, position + 8, 0x10)  # the length
+        flip_bit(file, position + 8, 0x10)  # corrupts the batch length field
         result = moldau("salvage", partition, "--to", saved)
         equal(result.returncode, 4, f"salvage: {result}")
         skipped = json.loads(result.stdout)["left_out"]
@@ -239,8 +239,8 @@ def test_commands(world):
 
 
 def test_only_replica_that_cannot_be_opened(world):
-    """If a partition's only replica cannot be opened, the log and the doctor report it, and their advice brings it
-    back online.
+    """If a partition's only replica cannot be opened, the server log and the doctor report the problem, and
+    following their advice brings the partition back online.
     """
     node = world.start_node()
     write(world, node)

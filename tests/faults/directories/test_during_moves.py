@@ -7,7 +7,7 @@ import time
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.directories import log_dirs, node_with_directories, log_dir_of, reassign, wait_until_done
+from tests.harness.directories import log_dirs, node_with_directories, log_dir_of, reassign, wait_for_moves
 from tests.harness.log_files import dump_log_errors
 from tests.harness.reading import with_retries
 
@@ -15,8 +15,8 @@ QUIET = {"log_level": 0}
 
 
 def create(world, node, topic, *configs, partitions=1):
-    more = [arg for config in configs for arg in ("--config", config)]
-    world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", topic, "--partitions", str(partitions), *more).ok()
+    config_args = [arg for config in configs for arg in ("--config", config)]
+    world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", topic, "--partitions", str(partitions), *config_args).ok()
 
 
 def configure(world, node, kind, name, setting):
@@ -87,7 +87,7 @@ class KeyedLoad(threading.Thread):
             self.errors.append(f"{len(producer)} records were not acknowledged")
 
 
-def test_compacted(world):
+def test_compaction_during_moves(world):
     """The latest record for each key survives compaction, moves and crashes, and deleted keys stay deleted."""
     node = node_with_directories(world, "moldau", "compacted", log_cleaner_backoff_ms=100, log_cleaner_min_cleanable_ratio=0.01, log_segment_delete_delay_ms=200)
     with node:
@@ -108,7 +108,7 @@ def test_compacted(world):
             load.stopping.set()
         load.join(TIMEOUT)
         equal(load.errors, [], "producer errors")
-        wait_until_done(world, node)
+        wait_for_moves(world, node)
         configure(world, node, "topics", "keyed", "segment.ms=200")
 
         def contents():
@@ -152,7 +152,7 @@ def test_log_start_offset_advances_during_move(world):
         reassign(world, node, {"short-0": target}, "execute").ok()
         eventually(lambda: log_dirs(world, node)[target.name]["partitions"].get("short-0*", [0])[0] > 250_000, "100 records are copied")
         throttle(world, node, 10_000)
-        # Both offsets are mid-segment: the first has already been copied, the second has not.
+        # Both DeleteRecords offsets are mid-segment. The move has already copied offset 100, but not offset 1100.
         for number, before in enumerate((100, 1100)):
             plan = node.directory / "delete.json"
             plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "short", "partition": 0, "offset": before}]}))
@@ -161,7 +161,7 @@ def test_log_start_offset_advances_during_move(world):
             write(2000 + 50 * number, 50)
         check(log_dir_of(world, node, "short-0") != target.name, "the move completed before the records were deleted")
         throttle(world, node, 100_000_000)
-        wait_until_done(world, node)
+        wait_for_moves(world, node)
         equal(log_dir_of(world, node, "short-0"), target.name, "the log's directory")
         check_contents(1100, 2100, "after the move")
         # The checkpoint has an entry for a log only if its start offset is mid-segment.
@@ -171,17 +171,17 @@ def test_log_start_offset_advances_during_move(world):
         node.start()
         check_contents(1100, 2100, "after the move and a crash")
 
-        # Retention, during the move back.
-        back = other_directory(world, node, "short-0")
+        # Now let retention advance the log start offset while the partition moves back.
+        original_directory = other_directory(world, node, "short-0")
         throttle(world, node, 10_000)
-        reassign(world, node, {"short-0": back}, "execute").ok()
+        reassign(world, node, {"short-0": original_directory}, "execute").ok()
         configure(world, node, "topics", "short", "retention.bytes=1000000")
         retained_start = eventually(lambda: log_start_offset() > 1100 and log_start_offset(), "retention removes segments during the move")
         write(2100, 50)
-        check(log_dir_of(world, node, "short-0") != back.name, "the move completed before retention ran")
+        check(log_dir_of(world, node, "short-0") != original_directory.name, "the move completed before retention ran")
         throttle(world, node, 100_000_000)
-        wait_until_done(world, node)
-        equal(log_dir_of(world, node, "short-0"), back.name, "the log's directory")
+        wait_for_moves(world, node)
+        equal(log_dir_of(world, node, "short-0"), original_directory.name, "the log's directory")
         start = log_start_offset()
         check(start >= retained_start, f"the log start offset went back from {retained_start} to {start}")
         check_contents(start, 2150, "after the move back")

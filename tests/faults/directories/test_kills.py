@@ -9,7 +9,7 @@ import time
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.directories import node_with_directories, reassign, wait_until_done
+from tests.harness.directories import node_with_directories, reassign, wait_for_moves
 from tests.harness.ledger import Ledger
 from tests.harness.load import Load
 from tests.harness.log_files import dump_log_errors
@@ -69,7 +69,7 @@ def test_kills(world):
             mover.stopping.set()
             mover.join(TIMEOUT)
             load.stop()
-            wait_until_done(world, node)
+            wait_for_moves(world, node)
             violations = compare(node, TOPIC, ledger, PARTITIONS, positions) + load.violations
             check(not violations, "\n".join(violations[:10]))
             equal(ledger.unread(), [], "records that were sent but are missing")

@@ -48,7 +48,7 @@ def expect_startup_failure(node, what, message, read_only=(), code=1):
 def stopped_node(world, name, directories=2, **properties):
     """Returns a node that has used its directories and was then stopped cleanly."""
     node = node_with_directories(world, "moldau", name, directories, **properties)
-    # Separate from the files that the harness writes.
+    # Keep the log directories apart from the files that the harness writes.
     node.directories = [node.directory / "disks" / path.name for path in node.directories]
     node.directories[0].parent.mkdir()
     set_directories(node, node.directories)
@@ -76,7 +76,7 @@ def expect_start(node):
 
 
 def test_node_id_mismatch(world):
-    """The directories belong to another node."""
+    """Startup fails if the log directories belong to another node."""
     node = stopped_node(world, "other-node")
     node.properties["node.id"] = "7"
     expect_startup_failure(node, "all directories", f"{node.directories[0]} belongs to node 1, but node.id is 7: list this node's own directory in log.dirs, "
@@ -90,7 +90,7 @@ def test_node_id_mismatch(world):
 
 
 def test_cluster_id_mismatch(world):
-    """The directories belong to two different clusters."""
+    """Startup fails if the log directories belong to two different clusters."""
     node, other = stopped_node(world, "cluster"), stopped_node(world, "other-cluster")
     foreign = shutil.move(other.directories[0], node.directories[0].parent / "foreign")
     cluster_id, foreign_cluster_id = cluster_of(node.directories[0]), cluster_of(foreign)
@@ -102,7 +102,7 @@ def test_cluster_id_mismatch(world):
 
 
 def test_duplicate_directory(world):
-    """One directory under two names."""
+    """Startup fails if one directory is listed twice, even under different paths."""
     node = stopped_node(world, "twice")
     first, second = node.directories
     link, new = first.parent / "link", first.parent / "new"
@@ -123,7 +123,7 @@ def test_duplicate_directory(world):
 
 
 def test_read_only(world):
-    """Directories that cannot be written."""
+    """Startup fails if the metadata directory is on a read-only file system."""
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
         pytest.skip("mounting needs root")
     node = stopped_node(world, "read-only")
@@ -167,5 +167,5 @@ def check_port_conflicts(world):
 
 
 def test_port_in_use(world):
-    """A port in use."""
+    """Startup fails without modifying any files if a listener port is in use."""
     expect_start(check_port_conflicts(world))

@@ -12,8 +12,8 @@ def inject_failure(node, number):
 
 
 def test_one_of_two_disks_fails(world):
-    """If one of two disks fails, its directory goes offline and the other stays online (KIP-112). After a repair,
-    both are online.
+    """If one of two disks fails, its log directory goes offline and the other directory stays online (KIP-112).
+    After the disk is repaired, both directories are online.
     """
     with NodeOnVolumes(world, "one-of-two", volumes=2, size_mb=64) as node:
         metadata, data = (v.path / "data" for v in node.volumes)
@@ -66,7 +66,7 @@ def test_only_disk_fails(world):
     """If the only disk fails, nothing more is acknowledged."""
     with NodeOnVolumes(world, "only", size_mb=64) as node:
         node.create(TOPIC, 1)
-        equal(node.produce_once(TOPIC, 0, b"before"), (0, None), "a record")
+        equal(node.produce_once(TOPIC, 0, b"before"), (0, None), "produce result before the failure")
         inject_failure(node, 0)
         check(node.is_rejected(TOPIC, 0), "a record was acknowledged although the disk has failed")
 

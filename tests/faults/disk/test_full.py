@@ -62,27 +62,27 @@ class NodeUnderLoad(NodeOnVolumes):
     def await_rejection(self):
         eventually(lambda: self.produce_once("probe", 0, b"x" * 1000)[1] == "KAFKA_STORAGE_ERROR", "records are rejected on the full disk")
 
-    def make_room(self):
-        self.volumes[0].make_room()
+    def free_up_space(self):
+        self.volumes[0].free_up_space()
         before = self.acknowledged()
         eventually(lambda: self.acknowledged() > before + 200, "the producers resume once space is freed")
 
 
-def test_nearly_full(world):
-    """Producers get an error, and everything else continues."""
+def test_nearly_full_disk_rejects_only_produce(world):
+    """On a nearly full disk, produce requests fail, but reads, offset commits and topic creation still work."""
     with NodeUnderLoad(world, "nearly") as node:
         node.fill(leave_bytes=3 << 20)
         node.check_records()
         equal(node.commit("another-group", TOPIC, 7), 7, "a group's offset on the full disk")
         node.create("made-on-a-full-disk", 2)
         check("moldau" in node.node.http("/metrics"), "no metrics")
-        node.make_room()
+        node.free_up_space()
         offset, error = node.produce_once("made-on-a-full-disk", 1)
         equal((offset, error), (0, None), "a record for the topic created on the full disk")
         node.finish()
 
 
-def test_restarted(world):
+def test_restart_on_full_disk(world):
     """The node restarts on a full disk after both a clean and an unclean shutdown."""
     with NodeUnderLoad(world, "restarted") as node:
         node.fill(leave_bytes=3 << 20)
@@ -94,12 +94,12 @@ def test_restarted(world):
         node.check_records()
         equal(node.commit("another-group", TOPIC, 7), 7, "a group's offset after the restarts")
         node.await_rejection()
-        node.make_room()
+        node.free_up_space()
         node.finish()
 
 
-def test_completely_full(world):
-    """Another process uses up all free space."""
+def test_recovers_from_completely_full_disk(world):
+    """The node loses no data when another process uses up all free space, and recovers once space is freed."""
     with NodeUnderLoad(world, "last-byte") as node:
         for _ in range(3):
             node.fill()
@@ -108,9 +108,9 @@ def test_completely_full(world):
             try:
                 node.create("made-on-a-full-disk", 1)
             except Exception:
-                pass  # may succeed or fail
+                pass  # topic creation may or may not succeed on a full disk
             node.check_records()
-            node.make_room()
+            node.free_up_space()
         equal(node.commit("another-group", TOPIC, 8), 8, "a group's offset after space is freed")
         node.create("made-later", 1)
         equal(node.produce_once("made-later", 0), (0, None), "a record for a new topic after space is freed")
@@ -122,6 +122,6 @@ def test_crash_on_completely_full_disk(world):
     with NodeUnderLoad(world, "killed") as node:
         node.fill()
         node.node.kill()
-        node.volumes[0].make_room()
+        node.volumes[0].free_up_space()
         node.node.start()
         node.finish()

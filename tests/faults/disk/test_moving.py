@@ -94,7 +94,7 @@ class MovingNode(NodeOnVolumes):
         self.check_values("after a restart")
 
 
-def test_target_fails(world):
+def test_target_disk_fails_during_move(world):
     """If the target disk fails, the partition stays where it is, and can move after a repair."""
     with MovingNode(world, "target", 2) as node:
         node.prepare(0)
@@ -121,7 +121,7 @@ def test_target_fails(world):
         node.check_final_state(1)
 
 
-def test_source_fails(world):
+def test_source_disk_fails_during_move(world):
     """If the source disk fails, the partition is offline until the disk is repaired. The incomplete future log is
     not promoted.
     """
@@ -149,7 +149,7 @@ def test_source_fails(world):
         node.check_final_state(2)
 
 
-def fail_unreported(node):
+def fail_disk_while_metadata_disk_is_full(node):
     """Fails the partition's disk while the metadata log's disk is full."""
     node.prepare(1)
     node.volumes[0].fill()
@@ -162,25 +162,25 @@ def fail_unreported(node):
 
 def check_repaired(node):
     node.node.kill()
-    node.volumes[0].make_room()
+    node.volumes[0].free_up_space()
     node.volumes[1].repair()
     node.node.start()
     node.check_values("after the repair")
 
 
-def test_reported_late(world):
+def test_directory_failure_is_reported_once_controller_recovers(world):
     """The node reports a failed directory as soon as the controller can persist the change."""
     with MovingNode(world, "late", 2, log_dir_failure_timeout_ms=3_600_000) as node:
-        fail_unreported(node)
-        node.volumes[0].make_room()
+        fail_disk_while_metadata_disk_is_full(node)
+        node.volumes[0].free_up_space()
         eventually(lambda: node.leaders(TOPIC)[0] == -1, "the controller records the failure once space is freed")
         check_repaired(node)
 
 
-def test_never_reported(world):
+def test_node_shuts_down_if_directory_failure_cannot_be_reported(world):
     """If the node cannot report a failed directory within log.dir.failure.timeout.ms, it shuts down (KIP-858)."""
     with MovingNode(world, "never", 2, log_dir_failure_timeout_ms=4000) as node:
-        fail_unreported(node)
+        fail_disk_while_metadata_disk_is_full(node)
         equal(node.node.process.wait(TIMEOUT), 1, "the exit code")
-        check("could not report a failed log directory to the controller" in node.node.output(200), f"its output:\n{node.node.output(20)}")
+        check("could not report a failed log directory to the controller" in node.node.output(200), f"node output:\n{node.node.output(20)}")
         check_repaired(node)
