@@ -88,7 +88,7 @@ def java_command(main, *args, classpath, jvm=SMALL_JVM, level="WARN"):
     HOME.mkdir(parents=True, exist_ok=True)
     config = HOME / f"log4j2-{level}.xml"
     if not config.exists() or config.read_text() != LOG4J.replace("LEVEL", level):
-        partial = config.with_suffix(f".{os.getpid()}")  # other processes may be reading it
+        partial = config.with_suffix(f".{os.getpid()}")  # replace atomically: other processes may be reading the config
         partial.write_text(LOG4J.replace("LEVEL", level))
         partial.replace(config)
     path = ":".join(map(str, classpath))

@@ -13,7 +13,9 @@ OPEN_TO_REFLECTION = ("--add-opens=java.base/java.lang=ALL-UNNAMED", "--add-open
 
 
 class Application:
-    """The output of all runs is appended to `output.log` in the application's directory."""
+    """A restartable child process. The output of all runs is appended to `output.log` in the application's
+    directory.
+    """
 
     def __init__(self, directory, name, command, environment=None):
         self.directory, self.name, self.command, self.process = pathlib.Path(directory), name, command, None

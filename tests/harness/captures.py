@@ -1,4 +1,6 @@
-"""Compares two captures of a node (tests/programs/clients/java/Capture.java), and ignores the expected differences."""
+"""Compares two captures (JSON dumps of a node's client-visible state, written by
+tests/programs/clients/java/Capture.java), and ignores the expected differences.
+"""
 import json
 import re
 

@@ -1,8 +1,8 @@
 """Assertions and polling helpers."""
 import time
 
-# Timeout in seconds for every wait, request and command. It only catches hangs: no test comes close to it, even on a
-# busy machine. Timing assertions belong in the simulator or in bench/.
+# Timeout in seconds for every wait, request and command. It is only meant to catch hangs: no test comes close to this
+# limit, even on a busy machine. Timing assertions belong in the simulator or in bench/.
 TIMEOUT = 120
 
 
@@ -34,7 +34,9 @@ def eventually(condition, what, seconds=TIMEOUT):
 
 
 def settle(remaining, seconds=TIMEOUT):
-    """Polls `remaining` until it returns a falsy value. On timeout, fails with its last result."""
+    """Polls `remaining`, which returns the outstanding problems, until it returns a falsy value. On timeout, fails
+    with the last problems returned.
+    """
     __tracebackhide__ = True
     deadline = time.monotonic() + seconds
     while left := remaining():

@@ -138,15 +138,15 @@ class Librdkafka:
             return callback
 
         for index, r in enumerate(records):
-            more = {} if r.partition is None else {"partition": r.partition}
+            options_for_record = {} if r.partition is None else {"partition": r.partition}
             if r.timestamp is not None:
-                more["timestamp"] = r.timestamp
-            producer.produce(topic, key=r.key, value=r.value, headers=list(r.headers), on_delivery=delivered(index), **more)
+                options_for_record["timestamp"] = r.timestamp
+            producer.produce(topic, key=r.key, value=r.value, headers=list(r.headers), on_delivery=delivered(index), **options_for_record)
             producer.poll(0)
         producer.flush(TIMEOUT)
-        bad = [a for a in results if not isinstance(a, tuple)]
-        if bad:
-            raise AssertionError(f"librdkafka could not produce {len(bad)} of {len(records)} records: {bad[0]}")
+        failures = [a for a in results if not isinstance(a, tuple)]
+        if failures:
+            raise AssertionError(f"librdkafka could not produce {len(failures)} of {len(records)} records: {failures[0]}")
         return results
 
     def consume(self, bootstrap, topic, count, group=None):
@@ -158,20 +158,20 @@ class Librdkafka:
         else:
             partitions = consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions
             consumer.assign([TopicPartition(topic, p, 0) for p in partitions])
-        got = []
+        received = []
         deadline = time.monotonic() + TIMEOUT
-        while len(got) < count and time.monotonic() < deadline:
+        while len(received) < count and time.monotonic() < deadline:
             message = consumer.poll(0.2)
             if message is None:
                 continue
             if message.error():
                 raise AssertionError(f"librdkafka consumer: {message.error()}")
-            got.append(Record(message.key(), message.value(), message.headers() or [], message.partition(), message.timestamp()[1],
+            received.append(Record(message.key(), message.value(), message.headers() or [], message.partition(), message.timestamp()[1],
                               message.offset()))
         if group:
             consumer.commit(asynchronous=False)
         consumer.close()
-        return got
+        return received
 
 
 class KafkaPython:
@@ -202,16 +202,16 @@ class KafkaPython:
             consumer.subscribe([topic])
         else:
             consumer.assign([TopicPartition(topic, p) for p in consumer.partitions_for_topic(topic)])
-        got = []
+        received = []
         deadline = time.monotonic() + TIMEOUT
-        while len(got) < count and time.monotonic() < deadline:
+        while len(received) < count and time.monotonic() < deadline:
             # Use one long poll: a kafka-python 3.0 member has been seen to hang here, with no assignment or heartbeats.
-            for batch in consumer.poll(TIMEOUT * 1000, max_records=count - len(got)).values():
-                got += [Record(r.key, r.value, r.headers, r.partition, r.timestamp, r.offset) for r in batch]
+            for batch in consumer.poll(TIMEOUT * 1000, max_records=count - len(received)).values():
+                received += [Record(r.key, r.value, r.headers, r.partition, r.timestamp, r.offset) for r in batch]
         if group:
             consumer.commit()
         consumer.close()
-        return got
+        return received
 
 
 def all_clients(tools, security=NO_SECURITY):

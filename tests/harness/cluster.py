@@ -30,10 +30,10 @@ INTERNAL_TOPICS = {
 class Cluster:
     def __init__(self, directory, port, tools, *, peers=2, brokers_under_test=1, target="moldau", controller="kafka",
                  static_quorum=False, standby=False, features=None, shards=None, network=None):
-        """`port` is the controller's; broker ports follow in steps of ten. `tools` determines the Apache Kafka
+        """`port` is the controller's port; broker ports follow in steps of ten. `tools` determines the Apache Kafka
         version. `controller` is "kafka", "moldau", or None for combined mode. `standby` adds a second controller.
-        `features` overrides that version's feature levels. `network` (see network.py) gives each broker its own
-        host; by default, all use loopback.
+        `features` overrides the default feature levels. `network` (see network.py) gives each broker its own
+        host; by default, all nodes use loopback.
         """
         self.directory, self.port, self.tools, self.shards, self.network = directory, port, tools, shards, network
         self.cluster_id = apache_kafka.CLUSTER_ID
@@ -98,8 +98,8 @@ class Cluster:
     # ---- starting and monitoring nodes
 
     def start(self):
-        """Starts or thaws every node that is not running. If there are peers, the internal topics are created on
-        them before the brokers under test first join.
+        """Starts or thaws every node that is not running. If there are Apache Kafka peers, the internal topics are
+        created on those peers before the brokers under test first join.
         """
         if not self.controllers:
             return self.run(self.brokers)  # no node becomes ready without a quorum
@@ -128,16 +128,16 @@ class Cluster:
     def health_problems(self):
         """Returns the fenced brokers and the leaderless or under-replicated partitions.
 
-        Queries every broker, because one that was frozen may respond with stale metadata.
+        Queries every broker, because a broker that was frozen may respond with stale metadata.
         """
-        missing = set()
+        problems = set()
         for broker in self.live_brokers():
             view = self.metadata(broker)
-            missing |= {f"{b} is fenced" for b in self.brokers if b.number not in view.brokers}
-            missing |= {f"{topic}-{p}: {state}" for topic, partitions in view.topics.items()
+            problems |= {f"{b} is fenced" for b in self.brokers if b.number not in view.brokers}
+            problems |= {f"{topic}-{p}: {state}" for topic, partitions in view.topics.items()
                         for p, state in partitions.items()
                         if state.leader < 0 or set(state.isr) != set(state.replicas)}
-        return sorted(missing)
+        return sorted(problems)
 
     def check_nodes(self):
         """Fails if a node has exited unexpectedly."""
@@ -158,7 +158,7 @@ class Cluster:
         def from_any_broker():
             for broker in self.live_brokers():
                 with contextlib.suppress(OSError):
-                    return metadata_of(broker.port, broker.host, timeout=5)  # it may be unreachable
+                    return metadata_of(broker.port, broker.host, timeout=5)  # the broker may be unreachable
 
         return eventually(from_any_broker, "a broker responds")
 
@@ -184,13 +184,13 @@ class Cluster:
             leaders = {b: [p.leader for p in self.metadata(b).topics.get(name, {}).values()] for b in self.live_brokers()}
             return [broker for broker, known in leaders.items() if min(known, default=-1) < 0]
 
-        # Both implementations report themselves as leader before they have opened the log.
-        def unserved():
+        # Both Moldau and Apache Kafka brokers report themselves as leader before they have opened the log.
+        def unavailable_partitions():
             return [f"{name}-{p}" for b in self.live_brokers() for p, state in self.metadata(b).topics[name].items()
                     if state.leader == b.number and list_offsets_error(b.port, name, p, -1, b.host) == NOT_LEADER_OR_FOLLOWER]
 
         settle(stale_brokers)
-        settle(unserved)
+        settle(unavailable_partitions)
 
     def reassign(self, replicas):
         """Applies a reassignment, {(topic, partition): [broker]}, and waits for it to complete."""
@@ -204,7 +204,7 @@ class Cluster:
 
         settle(unfinished)
 
-    def lead(self, topic, broker):
+    def move_leadership_to(self, topic, broker):
         """Makes `broker` the leader of each of the topic's partitions that it hosts."""
         hosted = {p: s.replicas for p, s in self.metadata().topics[topic].items() if broker.number in s.replicas}
         self.reassign({(topic, p): sorted(replicas, key=lambda r: r != broker.number) for p, replicas in hosted.items()})

@@ -62,8 +62,8 @@ class ClusterNode(Node):
                                *options).ok()
 
     def command(self):
-        # In a static quorum with Apache Kafka controllers, Moldau needs the cluster id before it can learn it from
-        # them.
+        # A Moldau voter in a static quorum with Apache Kafka nodes needs the cluster id before it can contact them, so
+        # format its directory explicitly.
         command = super().command()
         is_static_voter = "controller" in self.role and "controller.quorum.voters" in self.properties
         if self.target == "moldau" and is_static_voter and self.cluster.peers and not any(self.data.iterdir()):

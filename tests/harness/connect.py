@@ -8,8 +8,8 @@ from tests.harness.application import INSTALLED, JavaApplication
 from tests.harness.checks import TIMEOUT
 
 VERSION = "4.4.0"
-# Maven Central has no 4.4.0 file connector. This version uses a class that Connect 4.4 lacks, so its plugin directory
-# must also contain kafka-clients 4.3.1.
+# Maven Central has no 4.4.0 file connector. The 4.3.1 connector uses a class that Connect 4.4 lacks, so its plugin
+# directory must also contain kafka-clients 4.3.1.
 FILES = "org.apache.kafka:connect-file:4.3.1"
 PROPERTIES = {
     "group.id": "workers",

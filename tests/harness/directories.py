@@ -53,6 +53,6 @@ def reassign(world, node, targets, what, *more):
                            f"--{what}", *more)
 
 
-def wait_until_done(world, node):
+def wait_for_moves(world, node):
     eventually(lambda: not any(p[2] for entry in log_dirs(world, node).values() for p in entry["partitions"].values()),
                "all moves have completed")

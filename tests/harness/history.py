@@ -35,9 +35,9 @@ def client_violations(events):
 
 def writer_violations(events, log, writer_of):
     """Every acknowledged record must be at its offset, no aborted record may be visible, and each producer's records
-    must appear once and in order. `writer_of(partition, offset)` returns the producer id and epoch in the log. If
-    they differ between two copies of a record, the client resent it: idempotence only deduplicates within one
-    epoch.
+    must appear once and in order. `writer_of(partition, offset)` returns the producer id and epoch in the log.
+    Two copies of a record with a different producer id or epoch are not a violation: the client resent the
+    record, and idempotence only deduplicates within one epoch.
     """
     offsets, violations = record_offsets(log, writer_of)
     for e in of_kind(events, "acknowledged"):
@@ -79,11 +79,11 @@ def reader_violations(events, log):
     violations = []
     for client in sorted({client for client, _ in consumed}):
         for partition, records in log.items():
-            got = consumed[client, partition]
-            same = next((i for i, (a, b) in enumerate(zip(got, records)) if a != b), min(len(got), len(records)))
-            if got != records:
-                violations.append(f"partition {partition}: {client} read {got[same:same + 1] or 'nothing more'} where the "
-                              f"log has {records[same:same + 1] or 'ended'}")
+            actual = consumed[client, partition]
+            common_prefix = next((i for i, (a, b) in enumerate(zip(actual, records)) if a != b), min(len(actual), len(records)))
+            if actual != records:
+                violations.append(f"partition {partition}: {client} read {actual[common_prefix:common_prefix + 1] or 'nothing more'} where the "
+                              f"log has {records[common_prefix:common_prefix + 1] or 'ended'}")
     return violations
 
 
@@ -93,24 +93,25 @@ def group_violations(events, log):
     """
     violations = []
     content = {(partition, offset): record for partition, records in log.items() for offset, record in records}
-    committed, first_allowed, processed = {}, {}, set()
-    # A commit in the same millisecond as an assignment may have come after it.
+    committed, min_resume_offset, processed = {}, {}, set()
+    # Sort commits last within a millisecond: a commit with the same timestamp as an assignment may have happened after
+    # that assignment.
     for e in sorted(events, key=lambda e: (e.time, e.kind == "committed")):
         if e.kind == "committed":
             partition, offset = e.details
             committed[partition] = max(committed.get(partition, 0), offset)
         elif e.kind == "assigned":
-            first_allowed[e.client, e.details[0]] = committed.get(e.details[0], 0)
+            min_resume_offset[e.client, e.details[0]] = committed.get(e.details[0], 0)
         elif e.kind == "processed":
             partition, offset, producer, number = e.details
             processed.add((partition, offset))
             if content.get((partition, offset)) != (producer, number):
                 violations.append(f"partition {partition}: {e.client} read record {number} of {producer} at {offset}, "
                               f"where the log has {content.get((partition, offset))}")
-            if offset < first_allowed.get((e.client, partition), 0):
+            if offset < min_resume_offset.get((e.client, partition), 0):
                 violations.append(f"partition {partition}: {e.client} began at {offset} after "
-                              f"{first_allowed[e.client, partition]} was committed")
-                del first_allowed[e.client, partition]  # one report is enough
+                              f"{min_resume_offset[e.client, partition]} was committed")
+                del min_resume_offset[e.client, partition]  # one report is enough
     if processed:
         violations += [f"partition {p}: no member of the group read {offset}" for p, offset in content.keys() - processed]
     return violations

@@ -1,4 +1,6 @@
-"""Moves partition leadership through elections and through each way a leader can go down."""
+"""Moves partition leadership, both by preferred leader elections and by stopping, killing, freezing or wiping the
+leader.
+"""
 import random
 import time
 
@@ -51,7 +53,7 @@ def move_leaders(cluster, topic, rounds):
         for fail, leader in failures:
             other = next(b for b in cluster.brokers if b is not leader)
             for broker in (leader, other, leader):
-                cluster.lead(topic, broker)
+                cluster.move_leadership_to(topic, broker)
                 time.sleep(0.3)
             fail(cluster, topic, leader)
             cluster.ensure_healthy()

@@ -6,13 +6,13 @@ import zlib
 EPOCH_MS = 1_750_000_000_000
 
 
-def sized(data):
+def length_prefixed(data):
     return struct.pack(">i", -1) if data is None else struct.pack(">i", len(data)) + data
 
 
 def message(magic, offset, key, value, timestamp_ms=None, attributes=0):
     timestamp = struct.pack(">q", EPOCH_MS + offset if timestamp_ms is None else timestamp_ms) if magic else b""
-    body = struct.pack(">bb", magic, attributes) + timestamp + sized(key) + sized(value)
+    body = struct.pack(">bb", magic, attributes) + timestamp + length_prefixed(key) + length_prefixed(value)
     return struct.pack(">qiI", offset, len(body) + 4, zlib.crc32(body)) + body
 
 

@@ -25,9 +25,9 @@ class Load:
         self.threads.append(threading.Thread(target=self.consume, daemon=True))
 
     def start(self):
-        """Starts the clients and waits until each has received an acknowledgement. librdkafka requests a producer id
+        """Starts the clients and waits until each has received an acknowledgment. librdkafka requests a producer id
         only every half second, and starts over if it loses its connection, so killing the node earlier could keep
-        it from ever starting.
+        a producer from ever starting.
         """
         for thread in self.threads:
             thread.start()
@@ -79,10 +79,10 @@ class Load:
             messages = [m for m in consumer.consume(200, timeout=0.05) if not m.error()]
             if not messages:
                 continue
-            upto = {m.partition(): m.offset() + 1 for m in messages}
-            self.attempted.update(upto)
+            next_offsets = {m.partition(): m.offset() + 1 for m in messages}
+            self.attempted.update(next_offsets)
             try:
-                results = consumer.commit(offsets=[TopicPartition(self.topic, p, o) for p, o in upto.items()], asynchronous=False)
+                results = consumer.commit(offsets=[TopicPartition(self.topic, p, o) for p, o in next_offsets.items()], asynchronous=False)
                 for result in results:
                     if not result.error:
                         self.committed[result.partition] = result.offset

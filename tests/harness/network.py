@@ -46,7 +46,9 @@ class Network:
             ip("-n", namespace, "route", "add", "default", "via", self.gateway(number))
 
     def join(self, where, device, number, router_device):
-        """Configures both ends of a veth pair to the router: `device`, in the namespace `where`, and `router_device`."""
+        """Configures both ends of a veth pair between a host and the router. `where` holds the `ip` arguments that
+        select the namespace of `device`; `router_device` is in the router's namespace.
+        """
         for namespace_args, end, address in ((where, device, self.address(number)), (("-n", self.router), router_device, self.gateway(number))):
             ip(*namespace_args, "address", "add", f"{address}/31", "dev", end)
             ip(*namespace_args, "link", "set", end, "up")
@@ -75,7 +77,8 @@ class Network:
 
     def close(self):
         """Kills any processes still running on the hosts, and removes the hosts."""
-        # The kernel removes a deleted namespace's links asynchronously, which may be too late for the next network.
+        # Delete the link explicitly: the kernel removes a deleted namespace's links asynchronously, so the link could
+        # still exist when the next test creates its network.
         subprocess.run(["ip", "link", "delete", self.name], capture_output=True)
         for namespace in (*self.namespaces, self.router):
             if pathlib.Path("/run/netns", namespace).exists():

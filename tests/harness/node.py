@@ -93,7 +93,7 @@ class Node:
         return [str(self.program), "server", str(self.properties_file), *(["--override", f"moldau.shards={self.shards}"] if self.shards else [])]
 
     def format(self):
-        """Formats an empty directory for Apache Kafka. Moldau formats its own automatically."""
+        """Formats an empty log directory for Apache Kafka. Moldau formats its log directories automatically."""
         apache_kafka.format_directory(self.properties_file, version=self.version)
 
     def start(self, seconds=TIMEOUT):
@@ -185,7 +185,7 @@ class Node:
         return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) // 1024
 
     def freeze(self):
-        """Stops the process, and waits until all its threads have stopped."""
+        """Suspends the process with SIGSTOP, and waits until all its threads have stopped."""
         self.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         self.frozen = True

@@ -6,8 +6,8 @@ import socket
 
 BLOCK_SIZE = 200
 FIRST_PORT = 10_000
-# Start of the ephemeral port range. An outgoing connection blocks a listener on its port, even for a minute after it
-# closes (TIME_WAIT), so nodes must listen below this range.
+# Start of the ephemeral port range. The source port of an outgoing connection cannot be used for a listener until a
+# minute after the connection closes (TIME_WAIT), so nodes must listen below this range.
 FIRST_EPHEMERAL_PORT = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
 
 BLOCKS = range(FIRST_PORT, FIRST_EPHEMERAL_PORT - BLOCK_SIZE, BLOCK_SIZE)

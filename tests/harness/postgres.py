@@ -9,7 +9,9 @@ from tests.harness.checks import TIMEOUT, eventually
 
 
 class Postgres:
-    """Its database `postgres` belongs to the user `me`, who needs no password."""
+    """A context manager that runs the server. The database `postgres` belongs to the user `me`, who needs no
+    password.
+    """
 
     def __init__(self, directory, port, **settings):
         self.directory, self.port, self.process = pathlib.Path(directory), port, None

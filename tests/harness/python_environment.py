@@ -1,4 +1,4 @@
-"""For programs outside pytest, such as benchmarks, that use the tests' clients."""
+"""Lets programs outside pytest, such as benchmarks, use the client libraries installed for the tests."""
 import os
 import pathlib
 import subprocess

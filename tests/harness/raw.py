@@ -46,16 +46,16 @@ class Connection:
         return None if head is None else self.read_exactly(struct.unpack(">i", head)[0])
 
     def read_exactly(self, size):
-        got = bytearray()
-        while len(got) < size:
+        received = bytearray()
+        while len(received) < size:
             try:
-                extra = self.socket.recv(size - len(got))
+                extra = self.socket.recv(size - len(received))
             except ConnectionResetError:
                 return None
             if not extra:
                 return None
-            got += extra
-        return bytes(got)
+            received += extra
+        return bytes(received)
 
     def close(self):
         self.socket.close()

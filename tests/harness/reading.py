@@ -12,7 +12,7 @@ def read(node, topic, partitions, positions):
                          "auto.offset.reset": "error"})
     ends = {p: with_retries(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]) for p in range(partitions)}
     remaining = {p for p in range(partitions) if ends[p] > positions[p]}
-    got = {p: (positions[p], ends[p], []) for p in range(partitions)}
+    results = {p: (positions[p], ends[p], []) for p in range(partitions)}
     consumer.assign([TopicPartition(topic, p, positions[p]) for p in remaining])
     deadline = time.monotonic() + TIMEOUT
     while remaining and time.monotonic() < deadline:
@@ -22,13 +22,13 @@ def read(node, topic, partitions, positions):
             if message.offset() >= ends[message.partition()]:
                 continue
             producer, number, _ = message.value().split(b":", 2)
-            got[message.partition()][2].append((message.offset(), (int(producer), int(number))))
+            results[message.partition()][2].append((message.offset(), (int(producer), int(number))))
             if message.offset() + 1 == ends[message.partition()]:
                 remaining.discard(message.partition())
     consumer.close()
     if remaining:
         raise AssertionError(f"timed out before reaching the end of partitions {sorted(remaining)}")
-    return got
+    return results
 
 
 def with_retries(operation, seconds=TIMEOUT):

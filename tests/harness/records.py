@@ -9,21 +9,21 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from tests.harness.checks import TIMEOUT, eventually
 from tests.harness.reading import with_retries
 
-QUICK = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100}
+FAST_RECONNECT = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100}
 
 
 def create_topics(node, *names, partitions=3, config=None):
-    admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
+    admin = AdminClient({"bootstrap.servers": node.bootstrap, **FAST_RECONNECT})
     for created in admin.create_topics([NewTopic(name, partitions, 1, config=config or {}) for name in names]).values():
         created.result(TIMEOUT)
 
 
 def write(node, topic, values):
-    producer = Producer({"bootstrap.servers": node.bootstrap, **QUICK})
+    producer = Producer({"bootstrap.servers": node.bootstrap, **FAST_RECONNECT})
     for value in values:
         producer.produce(topic, value)
-    left = producer.flush(TIMEOUT)
-    assert not left, f"{left} records were not acknowledged"
+    remaining = producer.flush(TIMEOUT)
+    assert not remaining, f"{remaining} records were not acknowledged"
 
 
 class Input:
@@ -35,7 +35,7 @@ class Input:
         self.records_of, self.pause_s = records_of, pause_s
         self.count, self.errors, self.stopping = 0, [], threading.Event()
         self.producer = Producer({"bootstrap.servers": node.bootstrap, "enable.idempotence": True, "linger.ms": 5,
-                                  "message.timeout.ms": 0, "retry.backoff.ms": 20, "retry.backoff.max.ms": 100, **QUICK})
+                                  "message.timeout.ms": 0, "retry.backoff.ms": 20, "retry.backoff.max.ms": 100, **FAST_RECONNECT})
         self.thread = threading.Thread(target=self.write, daemon=True)
         self.thread.start()
 
@@ -53,11 +53,11 @@ class Input:
             self.errors.append(str(error))
 
     def finish(self):
-        """Stops producing and waits for all acknowledgements. Returns the count of numbers produced."""
+        """Stops producing and waits for all acknowledgments. Returns how many times `records_of` was called."""
         self.stopping.set()
         self.thread.join()
-        left = self.producer.flush(TIMEOUT)
-        assert not left and not self.errors, f"{left} records were not acknowledged, {len(self.errors)} failed: {self.errors[:3]}"
+        remaining = self.producer.flush(TIMEOUT)
+        assert not remaining and not self.errors, f"{remaining} records were not acknowledged, {len(self.errors)} failed: {self.errors[:3]}"
         return self.count
 
     def __enter__(self):
@@ -71,17 +71,17 @@ class Input:
 def committed(node, topic):
     """Returns a topic's committed records as (key, value), in order within each partition."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", "enable.auto.commit": False,
-                         "auto.offset.reset": "error", "enable.partition.eof": True, **QUICK})
-    left = set(consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions)
-    consumer.assign([TopicPartition(topic, p, 0) for p in left])
+                         "auto.offset.reset": "error", "enable.partition.eof": True, **FAST_RECONNECT})
+    remaining = set(consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions)
+    consumer.assign([TopicPartition(topic, p, 0) for p in remaining])
     records, deadline = [], time.monotonic() + TIMEOUT
-    while left:
+    while remaining:
         assert time.monotonic() < deadline, f"timed out before reaching the end of {topic}"
         for message in consumer.consume(10_000, timeout=0.2):
             if message.error() is None:
                 records.append(tuple(part and part.decode() for part in (message.key(), message.value())))
             elif message.error().code() == KafkaError._PARTITION_EOF:
-                left.discard(message.partition())
+                remaining.discard(message.partition())
             else:
                 raise AssertionError(f"reading {topic} failed: {message.error()}")
     consumer.close()
@@ -90,7 +90,7 @@ def committed(node, topic):
 
 def committed_size(node, topic):
     """Returns the sum of the read_committed end offsets of a topic's partitions."""
-    consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", **QUICK})
+    consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", **FAST_RECONNECT})
     partitions = consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions
     size = sum(with_retries(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]) for p in partitions)
     consumer.close()

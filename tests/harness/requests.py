@@ -120,7 +120,9 @@ def init_producer(port, transactional_id):
 
 
 def end_txn_error(port, transactional_id, producer):
-    """Commits with EndTxn v5, in which leaders add partitions implicitly (KIP-890). Returns the error code."""
+    """Commits the transaction with EndTxn v5, which implies that partition leaders add partitions to the transaction
+    implicitly (KIP-890). Returns the error code.
+    """
     no_tags, name = b"\0", transactional_id.encode()
     body = no_tags + bytes([len(name) + 1]) + name + struct.pack(">qh?", *producer, True) + no_tags
     return struct.unpack_from(">h", send_request(port, END_TXN, 5, body), 5)[0]

@@ -7,11 +7,11 @@ from tests.harness.checks import check, equal, eventually
 from tests.harness.records import Input
 from tests.harness.schedules import SCHEDULE, now_ms, read, record, values, write
 
-Written = collections.namedtuple("Written", "due_ms offset acknowledged_ms value")
+WrittenRecord = collections.namedtuple("WrittenRecord", "due_ms offset acknowledged_ms value")
 
 
 class ScheduledLoad(Input):
-    """The target must use LogAppendTime, so that its leader records each delivery time."""
+    """The target topic must use LogAppendTime, so that each record's timestamp is its delivery time."""
 
     def __init__(self, cluster):
         self.cluster, self.written = cluster, collections.defaultdict(list)
@@ -25,7 +25,7 @@ class ScheduledLoad(Input):
     def on_delivery(self, error, message):
         super().on_delivery(error, message)
         written, value = self.written[message.partition()], message.value().decode()
-        written.append(Written(int(value.split()[1]), len(written), now_ms(), value))
+        written.append(WrittenRecord(int(value.split()[1]), len(written), now_ms(), value))
 
     def await_delivery(self):
         """Waits until each partition has delivered a record written after this call began."""
@@ -47,12 +47,13 @@ def verify_partition(written, delivered):
     origins = [int(dict(r.headers)["moldau.delayed.offset"]) for r in delivered]
     actual, expected = collections.Counter(origins), collections.Counter(range(len(written)))
     equal((sorted(expected - actual), sorted(actual - expected)), ([], []), "missing and duplicated offsets")
-    later, pending = collections.deque(written), []
+    not_yet_pending, pending = collections.deque(written), []
     for copy, origin in zip(delivered, origins):
         original = written[origin]
         equal(copy.value.decode(), original.value, f"the value from offset {origin}")
         check(copy.timestamp >= original.due_ms, f"{original} was delivered early, at {copy.timestamp}")
-        # Only these records are known to have been pending when this one was selected.
-        while later and (later[0].offset <= origin or later[0].acknowledged_ms < original.due_ms):
-            heapq.heappush(pending, later.popleft())
+        # Check the delivery order only against records that are known to have been pending when this record was
+        # delivered: those with a lower offset, or acknowledged before its due time.
+        while not_yet_pending and (not_yet_pending[0].offset <= origin or not_yet_pending[0].acknowledged_ms < original.due_ms):
+            heapq.heappush(pending, not_yet_pending.popleft())
         equal(original, heapq.heappop(pending), f"the record at offset {copy.offset} of partition {copy.partition}")

@@ -9,7 +9,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, To
 from tests.harness import messages
 from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
 from tests.harness.clients import Librdkafka, Record
-from tests.harness.records import QUICK
+from tests.harness.records import FAST_RECONNECT
 
 SCHEDULE, TARGET, JOURNAL = "reminders.scheduled", "reminders", "__moldau_schedule_state"
 DAY_MS = 86_400_000
@@ -21,13 +21,13 @@ def now_ms():
 
 
 def record(value, key="key", partition=0, timestamp=None, **headers):
-    """Names in `headers` omit the `moldau.` prefix."""
+    """Returns a Record with scheduling headers. Names in `headers` omit the `moldau.` prefix."""
     headers = [(f"moldau.{name.replace('_', '.')}", str(number).encode()) for name, number in headers.items()]
     return Record(key and key.encode(), value.encode(), headers, partition, timestamp)
 
 
 def create(world, partitions=1, target_configs=None, **settings):
-    """Creates both topics. Names in `settings` omit the `moldau.schedule.` prefix."""
+    """Creates the schedule topic and its target topic. Names in `settings` omit the `moldau.schedule.` prefix."""
     world.create(TARGET, partitions, **(target_configs or {}))
     world.create(SCHEDULE, partitions, moldau_schedule_target=TARGET,
                  **{f"moldau_schedule_{name}": value for name, value in settings.items()})
@@ -46,13 +46,15 @@ def remove_delay(node, topic=SCHEDULE):
 
 
 def write(node, records, topic=SCHEDULE, codec="none", idempotent=True):
-    """An idempotent producer takes half a second to start."""
+    """Produces the records. Pass `idempotent=False` to save the half second that an idempotent producer takes to
+    start.
+    """
     Librdkafka().produce(node.bootstrap, topic, records, codec, idempotent=idempotent)
 
 
 def begin_transaction(node, name, records):
     """Returns a producer that has written the records in a transaction, which is still open."""
-    producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": name, "transaction.timeout.ms": 900_000, **QUICK})
+    producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": name, "transaction.timeout.ms": 900_000, **FAST_RECONNECT})
     producer.list_topics(SCHEDULE, TIMEOUT)
     producer.init_transactions(TIMEOUT)
     producer.begin_transaction()
@@ -63,7 +65,7 @@ def begin_transaction(node, name, records):
 
 
 def delete_records(node, topic, offset):
-    """Returns the new log start offset of partition 0."""
+    """Deletes the records of partition 0 before `offset`, and returns the new log start offset."""
     request = {"topics": [{"name": topic, "partitions": [{"offset": offset}]}], "timeoutMs": TIMEOUT * 1000}
     (response,) = messages.call(node.port, "DeleteRecords", 2, request)["topics"][0]["partitions"]
     equal(response.get("errorCode"), None, "DeleteRecords error code")
@@ -93,16 +95,16 @@ def await_metrics(node, topic=SCHEDULE, **expected):
 def read(node, topic=TARGET):
     """Returns all records currently in a topic, committed or not, sorted by partition and offset."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", "enable.auto.commit": False, "check.crcs": True,
-                         "isolation.level": "read_uncommitted", "enable.partition.eof": True, "fetch.wait.max.ms": 10, **QUICK})
-    left = set(consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions)
-    consumer.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in left])
+                         "isolation.level": "read_uncommitted", "enable.partition.eof": True, "fetch.wait.max.ms": 10, **FAST_RECONNECT})
+    remaining = set(consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions)
+    consumer.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in remaining])
     records = []
-    while left:
+    while remaining:
         m = consumer.poll(TIMEOUT)
         check(m is not None, f"timed out before reaching the end of {topic}")
         if m.error():
             equal(m.error().code(), KafkaError._PARTITION_EOF, f"error while reading {topic}")
-            left.discard(m.partition())
+            remaining.discard(m.partition())
         else:
             records.append(Record(m.key(), m.value(), m.headers() or [], m.partition(), m.timestamp()[1], m.offset()))
     consumer.close()
@@ -114,7 +116,7 @@ def values(records):
 
 
 def await_values(node, expected, topic=TARGET):
-    """Waits until the topic has as many records as `expected`, compares their values, and returns them."""
+    """Waits until the topic has as many records as `expected`, compares their values, and returns the records."""
     __tracebackhide__ = True
     eventually(lambda: len(read(node, topic)) >= len(expected), f"{topic} has {len(expected)} records")
     records = read(node, topic)

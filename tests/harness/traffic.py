@@ -29,7 +29,7 @@ class Program:
 
     def __init__(self, command, options, path):
         self.names = {client["name"] for client in options["clients"]}
-        self.events, self.has_written = [], False
+        self.events, self.has_finished_writing = [], False
         self.errors = path.with_suffix(".err")
         with open(path, "w") as out, open(self.errors, "w") as err:
             self.process = subprocess.Popen([*command, json.dumps(options)], stdin=subprocess.PIPE, stdout=out,
@@ -47,7 +47,7 @@ class Program:
                 self.reports.seek(position)
                 return
             if line == "written\n":
-                self.has_written = True
+                self.has_finished_writing = True
             else:
                 self.events.append(history.event(line[:-1]))
 
@@ -82,8 +82,8 @@ class Traffic:
         return [e for program in self.programs for e in program.events]
 
     def await_writes(self):
-        """Waits for two successive new acknowledgements on every partition: the first may be for a record written
-        before this call.
+        """Waits for two successive new acknowledgments on every partition. One is not enough, because it may be for
+        a record written before this call.
         """
         partitions = set(range(self.partitions))
         for _ in range(2):
@@ -92,12 +92,12 @@ class Traffic:
 
     def finish(self):
         """Stops the writers, waits for the readers to catch up, and checks the clients' history against the topic.
-        Returns its records: partition -> [(offset, (producer, number))].
+        Returns the topic's records: partition -> [(offset, (producer, number))].
         """
         self.cluster.ensure_healthy()
         for program in self.programs:
             program.next_phase()
-        eventually(lambda: self.events() and all(p.has_written for p in self.programs), "all records have a response")
+        eventually(lambda: self.events() and all(p.has_finished_writing for p in self.programs), "all records have a response")
         log = read(self.cluster, self.topic)
         settle(lambda: self.unread(log))
         for program in self.programs:
@@ -146,20 +146,20 @@ def read(cluster, topic):
                          "auto.offset.reset": "error", "enable.partition.eof": True, "log_level": 0})
     log = {p: [] for p in cluster.metadata().topics[topic]}
     consumer.assign([TopicPartition(topic, p, 0) for p in log])
-    left = set(log)
+    remaining = set(log)
 
-    def more():
+    def poll_remaining():
         for message in consumer.consume(1000, timeout=0.5):
             if message.error() is None:
                 producer, number, _ = message.value().decode().split(":", 2)
                 log[message.partition()].append((message.offset(), (producer, int(number))))
             elif message.error().code() == KafkaError._PARTITION_EOF:
-                left.discard(message.partition())
+                remaining.discard(message.partition())
             else:
                 raise AssertionError(f"reading {topic} failed: {message.error()}")
-        return left
+        return remaining
 
-    settle(more)
+    settle(poll_remaining)
     consumer.close()
     return log
 
@@ -204,8 +204,8 @@ def check_replicas(cluster, topic):
     """Waits until all replicas of each partition are byte-for-byte identical below the high watermark."""
     ends = high_watermarks(cluster, topic)
 
-    def different():
+    def replica_differences():
         found = {f"{topic}-{p}": difference(replica_directories(cluster, topic, p), end) for p, end in ends.items()}
         return {partition: text for partition, text in found.items() if text}
 
-    settle(different)
+    settle(replica_differences)

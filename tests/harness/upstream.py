@@ -28,7 +28,7 @@ ARTIFACTS = (
       for name in ("core-api", "interceptor-kerberos", "protocol-shared", "protocol-kerberos", "protocol-ldap",
                    "ldif-partition", "mavibot-partition", "jdbm-partition")),
 )
-# Duplicates of the artifacts above
+# Transitive dependencies that duplicate the artifacts above
 EXCLUDED = ("*:api-ldap-schema-data", "org.bouncycastle:bcprov-jdk15on", "xml-apis:xml-apis", "ch.qos.logback:*")
 
 
@@ -70,7 +70,7 @@ class Runner:
         jvm = ("-Xmx2g", "-Xmn200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=200m", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
                f"-javaagent:{self.agent}",
                f"-Djava.io.tmpdir={self.scratch}", f"-Dmoldau.program={moldau_binary().resolve()}",
-               *(f"-Dkeystore.pkcs12.{name}IterationCount=1" for name in ("certPbe", "keyPbe", "mac")),  # saves time
+               *(f"-Dkeystore.pkcs12.{name}IterationCount=1" for name in ("certPbe", "keyPbe", "mac")),  # speeds up keystore creation
                "--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.security.jgss/sun.security.krb5=ALL-UNNAMED")
         command = apache_kafka.java_command("moldau.Runner", classpath=sorted(JARS.iterdir()), jvm=jvm)
         with loopback_only():

@@ -59,7 +59,7 @@ class Volume:
                     except OSError:
                         break
 
-    def make_room(self):
+    def free_up_space(self):
         self.ballast.unlink(missing_ok=True)
 
     def inject_failure(self):

@@ -12,8 +12,8 @@ FIRST_NODE_PORT = 100  # offset into the port block
 
 
 class World(contextlib.ExitStack):
-    """A directory, a port block, and the nodes created through it. On exit it kills the nodes, and fails if any had
-    crashed.
+    """Owns a test's directory, its block of ports, and the nodes that it creates. On exit, kills the nodes and fails
+    if any of them had crashed.
 
     The first 100 ports, starting at `port`, are for a cluster or the test's other servers.
     """
@@ -38,7 +38,7 @@ class World(contextlib.ExitStack):
         return node
 
     def new_cluster(self, **options):
-        """Returns an unstarted Cluster. A test can have at most one."""
+        """Returns an unstarted Cluster. A test can have at most one cluster."""
         cluster = Cluster(self.directory, self.port, self.tools, **{"target": self.target, "shards": self.shards, **options})
         self.callback(cluster.close)
         self.callback(cluster.check_nodes)
