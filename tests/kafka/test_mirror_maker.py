@@ -8,7 +8,7 @@ from tests.harness import schedules
 from tests.harness.application import JavaApplication
 from tests.harness.checks import TIMEOUT, equal
 from tests.harness.node import Node
-from tests.harness.records import QUICK, committed, create_topics, write
+from tests.harness.records import FAST_RECONNECT, committed, create_topics, write
 from tests.harness.requests import metadata_of
 
 MIRROR = "4.3.2"  # Maven Central has no MirrorMaker 4.4.0
@@ -39,7 +39,7 @@ refresh.groups.interval.seconds=1
 def read_as_member(node, group, topic, count):
     """Consumes, commits and returns a group's next `count` values from a single-partition topic."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-                         **QUICK})
+                         **FAST_RECONNECT})
     consumer.subscribe([topic])
     messages = consumer.consume(count, timeout=TIMEOUT)
     consumer.close()
@@ -48,13 +48,13 @@ def read_as_member(node, group, topic, count):
 
 def offset_of(node, group, topic):
     """Returns the group's committed offset for partition 0, or a negative number."""
-    admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
+    admin = AdminClient({"bootstrap.servers": node.bootstrap, **FAST_RECONNECT})
     request = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 0)])
     return admin.list_consumer_group_offsets([request])[group].result(TIMEOUT).topic_partitions[0].offset
 
 
 def setting(node, topic, name):
-    admin, resource = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK}), ConfigResource("topic", topic)
+    admin, resource = AdminClient({"bootstrap.servers": node.bootstrap, **FAST_RECONNECT}), ConfigResource("topic", topic)
     return admin.describe_configs([resource])[resource].result(TIMEOUT)[name].value
 
 

@@ -24,7 +24,7 @@ def copy_while_coordinators_move(cluster, coordinators, topic, java, librdkafka)
     copier = {"kind": "copier", "name": "copier", "group": f"{topic}-copier", "to": copies}
     with Traffic(cluster, topic, (*java, copier), librdkafka) as traffic:
         def move_to(broker):
-            cluster.lead(coordinators, broker)
+            cluster.move_leadership_to(coordinators, broker)
             traffic.await_writes()
             time.sleep(2)  # let the new coordinator do some work
 
@@ -74,7 +74,7 @@ def test_streams_group_moves(cluster):
         # findings/kafka-streams-group-lost-response.sh.
         eventually(has_assigned_tasks, "the four threads have their tasks")
         for broker in (cluster.broker_under_test, cluster.peers[0], cluster.broker_under_test, cluster.peers[1]):
-            cluster.lead("__consumer_offsets", broker)
+            cluster.move_leadership_to("__consumer_offsets", broker)
             time.sleep(4)
 
     # Waits for the leaders: a leader that rejects a producer's first batch but accepts the second will never accept the

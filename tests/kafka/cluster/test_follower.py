@@ -27,7 +27,7 @@ def test_truncates(world, cluster):
     old, new, follower = (b.data / "truncated-0" for b in (first, second, cluster.broker_under_test))
     produce(cluster.bootstrap, "truncated", 100)
     for _ in range(world.options.scale):
-        cluster.lead("truncated", first)
+        cluster.move_leadership_to("truncated", first)
         check_replicas(cluster, "truncated")
         common = log_end_offset(old)
         # The second peer is the next leader. It is frozen while the broker under test replicates 50 records. Only the

@@ -2,7 +2,7 @@
 from tests.faults.directories.test_startup_failures import expect_start, check_port_conflicts
 from tests.harness.checks import check, equal
 from tests.harness.clients import Librdkafka, Record
-from tests.harness.directories import log_dirs, node_with_directories, with_target, reassign, wait_until_done
+from tests.harness.directories import log_dirs, node_with_directories, with_target, reassign, wait_for_moves
 
 TOPIC, PARTITIONS, RECORDS = "handed", 3, 300
 
@@ -13,7 +13,7 @@ def placement(world, node):
 
 def move_all(world, node, number):
     reassign(world, node, {f"{TOPIC}-{p}": node.directories[number] for p in range(PARTITIONS)}, "execute").ok()
-    wait_until_done(world, node)
+    wait_for_moves(world, node)
 
 
 def values(node, count):

@@ -3,7 +3,7 @@ import re
 
 from tests.harness.checks import equal
 from tests.harness.clients import Librdkafka, Record
-from tests.harness.directories import log_dirs, node_with_directories, log_dir_of, reassign, wait_until_done
+from tests.harness.directories import log_dirs, node_with_directories, log_dir_of, reassign, wait_for_moves
 
 TOPIC, PARTITIONS = "moved", 4
 
@@ -33,7 +33,7 @@ def run_scenario(world, target):
         steps.append(("description of the partitions", sorted(str(v) for _, entry in lag_and_error.values() for v in entry.values())))
         all_moves = {f"{TOPIC}-{p}": node.directories[1] for p in range(PARTITIONS)}
         steps.append(("execute", normalized_output(reassign(world, node, all_moves, "execute", "--replica-alter-log-dirs-throttle", "100000000"), node)))
-        wait_until_done(world, node)
+        wait_for_moves(world, node)
         steps.append(("verify", normalized_output(reassign(world, node, all_moves, "verify"), node)))
         steps.append(("after", {name: sorted(entry["partitions"]) for name, entry in log_dirs(world, node, TOPIC).items()}))
         invalid_move = {f"{TOPIC}-0": node.directory / "nowhere"}
@@ -48,7 +48,7 @@ def run_scenario(world, target):
         steps.append(("verify during the move", normalized_output(reassign(world, node, slow, "verify", "--preserve-throttles"), node)))
         back = {f"{TOPIC}-0": node.directories[1]}
         steps.append(("back", reassign(world, node, back, "execute", "--additional").code))
-        wait_until_done(world, node)
+        wait_for_moves(world, node)
         steps.append(("directory after the move back", log_dir_of(world, node, f"{TOPIC}-0")))
         steps.append(("records", sorted(r.value for r in Librdkafka().consume(node.bootstrap, TOPIC, 400)) == sorted([b"x" * 1000] * 400)))
         return steps

@@ -3,7 +3,7 @@ from confluent_kafka import Producer
 
 from tests.faults.directories.test_during_moves import QUIET, check_files, create, other_directory, read
 from tests.harness.checks import TIMEOUT, check, equal
-from tests.harness.directories import node_with_directories, with_target, log_dir_of, reassign, wait_until_done
+from tests.harness.directories import node_with_directories, with_target, log_dir_of, reassign, wait_for_moves
 
 
 def write_in_transactions(node):
@@ -70,7 +70,7 @@ def test_transactions(world):
         for number in range(2):
             targets = {f"in-transactions-{p}": other_directory(world, node, f"in-transactions-{p}") for p in range(3)}
             reassign(world, node, targets, "execute").ok()
-            wait_until_done(world, node)
+            wait_for_moves(world, node)
             equal({p: log_dir_of(world, node, p) for p in targets}, {p: d.name for p, d in targets.items()}, "the partitions' directories")
             equal(read_all(node), before, f"the records after move {number}")
             equal(describe_producers(node), producers, f"the producers after move {number}")
