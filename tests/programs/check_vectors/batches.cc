@@ -1,7 +1,7 @@
 // batches.jsonl: parses batch sequences and validates them as the leader does on append.
 //
-// A Produce request may only contain a single batch of magic 2, so appends are compared only for those. Where Kafka
-// fails with UNKNOWN_SERVER_ERROR because of an unhandled exception, any error is accepted.
+// A Produce request may only contain a single batch of magic 2, so append results are compared only for such batches.
+// Where Kafka fails with UNKNOWN_SERVER_ERROR because of an unhandled exception, any error is accepted.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -142,7 +142,7 @@ std::string compare_records(const ParsedBatchRecords& actual, const json::object
     return fmt::format("got {} records, expected {}", actual.records.size(), theirs.size());
   for (size_t i = 0; i < theirs.size(); ++i) {
     json::object record = theirs[i].as_object();
-    record.erase("controlError");  // the key is too short, so there is no controlType either
+    record.erase("controlError");  // the control record key is too short, so controlType is absent too
     const json::object& ours = actual.records[i].as_object();
     if (!ours.contains("sequence")) record.erase("sequence");  // undefined for a negative offset delta
     if (std::string mismatch = difference(json::value(ours), json::value(record)); !mismatch.empty())
@@ -247,7 +247,7 @@ std::string compare_rejection(const BatchRejection& actual, const json::object& 
   if (const json::value* theirs = find(expected, "recordErrors")) {
     const json::array& errors = theirs->as_array();
     if (errors.size() != actual.record_errors.size())
-      return fmt::format("{} record errors", actual.record_errors.size());
+      return fmt::format("unexpected number of record errors: {}", actual.record_errors.size());
     for (size_t i = 0; i < errors.size(); ++i)
       if (number_of(errors[i].as_object(), "batchIndex") != actual.record_errors[i].batch_index)
         return "record error index mismatch";

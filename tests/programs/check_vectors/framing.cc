@@ -109,7 +109,7 @@ std::string check_coordinator_record(const json::object& line, const MessageType
   const auto value_version = static_cast<int16_t>(number_of(line, "valueVersion"));
   const MessageType* value_type = find_message_type(string_of(line, "valueName"));
   if (value_type == nullptr) return "no such value type";
-  // Each key has a single valid version, but not always 0.
+  // Each key type has a single valid version, which is not always 0.
   if (std::string mismatch =
           check_prefixed(hex_of(line, "keyHex"), type, key_type, key_type.valid_versions.max, line.at("keyJson"));
       !mismatch.empty())

@@ -166,7 +166,8 @@ void check_uniform_assignor(const std::filesystem::path& path, std::string_view 
       });
 }
 
-// Members share partitions, so this only checks that every partition is assigned and that no member is idle.
+// Share group members may share partitions, so this only checks that every partition is assigned and that no member is
+// idle.
 void check_share_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(share_all, path, file, report,
                  [](const AssignorInput& input, const std::vector<Partitions>& actual,

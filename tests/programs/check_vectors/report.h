@@ -23,7 +23,7 @@ class Report {
  public:
   explicit Report(std::vector<SkipRule> skip_list) : skip_list_(std::move(skip_list)) {}
 
-  // `failure` is empty when the case passed.
+  // Records the result of one case. `failure` is empty if the case passed.
   void add(std::string_view file, std::string_view name, std::string_view failure);
   // True if the whole file is skipped.
   [[nodiscard]] bool skips_file(std::string_view file);
