@@ -11,8 +11,9 @@ from tests.harness.node import ROOT
 BUILT = ROOT / "build" / "fuzz"
 INPUTS = 5000  # a count rather than a duration, so that a slow machine tries the same inputs
 FIXED_ADDRESSES = ["setarch", "--addr-no-randomize"]  # libFuzzer's mutations depend on addresses
-# libFuzzer compares its limit with ru_maxrss, which execve preserves (getrusage(2)). A direct child would inherit the
-# peak of all tests that ran in this process; a shell's child inherits only the shell's.
+# Runs the fuzzer as a child of a shell. libFuzzer compares -rss_limit_mb with ru_maxrss, which execve preserves
+# (getrusage(2)). A direct child would inherit the peak RSS of all tests that ran in this process; a shell's child
+# inherits only the shell's peak.
 OWN_PEAK_RSS = ["sh", "-c", '"$@"; exit', "sh"]
 
 

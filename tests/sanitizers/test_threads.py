@@ -1,9 +1,9 @@
 """Runs four-shard nodes under ThreadSanitizer. The first race aborts the node, which fails the test and leaves the
-report in its log.
+report in the node's log.
 
 These are the tests from other suites in which threads interact: requests forwarded from the connection's shard to
-other shards and the quorum's, offloaded work (recompression, cold reads), limits shared by all shards, compaction
-under load, startup and shutdown.
+other shards and to the metadata quorum's shard, offloaded work (recompression, cold reads), limits shared by all
+shards, compaction under load, startup and shutdown.
 """
 import pytest
 
