@@ -23,7 +23,6 @@ enum class Isolation : int8_t { read_uncommitted = 0, read_committed = 1 };
 // Kafka's sentinel timestamps for ListOffsets.
 inline constexpr int64_t latest_offset = -1;  // the high watermark, or the last stable offset when read_committed
 inline constexpr int64_t earliest_offset = -2;
-inline constexpr int64_t max_timestamp_offset = -3;
 
 struct OffsetQuery {
   TopicPartition partition;

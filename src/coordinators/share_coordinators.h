@@ -44,9 +44,6 @@ class ShareCoordinators final : public replicas::Subscriber {
   // Triggers a local share-partition leader to write its pending dead letters. Set by ShareReaders.
   std::function<runtime::task<void>(share::StateKey)> wake_reader;
 
-  // The coordinators on one shard, by partition of __share_group_state.
-  [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
-
  private:
   [[nodiscard]] runtime::task<share::StateResult> send_once(share::StateRequest request);
   [[nodiscard]] runtime::task<void> wake_leader(share::StateKey key);

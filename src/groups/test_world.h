@@ -142,8 +142,6 @@ class TestWorld {
   }
   CoordinatorShard& shard() { return *shard_; }
   [[nodiscard]] const metadata::MetadataImage& image() const { return *image_; }
-  [[nodiscard]] std::size_t unclaimed_responses() const { return responses_.size(); }
-  void clear_responses() { responses_.clear(); }
 
   // Creates a topic or changes its partition count. Returns the topic id.
   Uuid put_topic(const std::string& name, int32_t partitions) {

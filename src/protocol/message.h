@@ -31,7 +31,4 @@ struct TaggedField {
   friend bool operator==(const TaggedField&, const TaggedField&) = default;
 };
 
-// `first_flexible_version` of messages without flexible versions.
-inline constexpr int16_t never_flexible = std::numeric_limits<int16_t>::max();
-
 }  // namespace moldau::protocol

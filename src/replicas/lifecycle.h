@@ -32,8 +32,6 @@ class Lifecycle {
   // Returns once the controller has moved all leadership off this broker, so that clients switch to the new leaders.
   // Gives up if no controller responds.
   [[nodiscard]] runtime::task<void> controlled_shutdown();
-  // Stops sending heartbeats after a failed startup.
-  [[nodiscard]] runtime::task<void> stop() { return heartbeats_.stop(); }
 
   // Builds the next heartbeat request. While a log directory is full, the request asks the controller to fence this
   // broker, provided that other brokers can take over its partitions.

@@ -44,7 +44,6 @@ class KeyedMutex {
     Mutex::Guard guard = co_await slot->second.mutex.lock();
     co_return Guard(slots_, slot, std::move(guard));
   }
-  [[nodiscard]] bool is_idle() const { return slots_.empty(); }
 
  private:
   Slots slots_;

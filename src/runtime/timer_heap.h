@@ -18,7 +18,6 @@ class TimerHeap {
   // Returns false if the timer has already fired or been canceled.
   bool cancel(TimerId timer);
 
-  [[nodiscard]] bool empty() const { return heap_.empty(); }
   [[nodiscard]] size_t size() const { return heap_.size(); }
   // The earliest deadline, or INT64_MAX if there is no timer.
   [[nodiscard]] int64_t next_deadline_us() const { return heap_.empty() ? INT64_MAX : heap_.front().deadline_us; }

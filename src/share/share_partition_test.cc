@@ -384,7 +384,6 @@ TEST(SharePartition, delivers_every_record_under_random_faults) {
           saved.erase(saved.begin(), saved.lower_bound(stored.start_offset));
           for (const auto& [offset, count] : unconfirmed) accepted[offset] += count;
         } else {  // the acknowledging members regain their locks
-          for (const StateBatch& run : world.partition.runs()) (void)run;
           world.now_ms += 31'000;
           holders.clear();
         }

@@ -76,7 +76,6 @@ class CachedFile {
   void keep_open();
   // Drops the cached handle. Called before the file is renamed or removed, and on destruction.
   void close();
-  [[nodiscard]] OpenFiles& cache() { return *cache_; }
   [[nodiscard]] runtime::FileSystem& files() { return cache_->files(); }
 
  private:

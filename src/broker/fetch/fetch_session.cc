@@ -210,7 +210,6 @@ bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t byt
   }
   if (victim == sessions_.end()) return false;
   sessions_.erase(victim);
-  ++evictions_;
   return has_room();
 }
 

@@ -95,7 +95,6 @@ class FetchSessionCache {
                                   const std::string& caller = {});
 
   [[nodiscard]] size_t size() const { return sessions_.size(); }
-  [[nodiscard]] uint64_t evictions() const { return evictions_; }
 
  private:
   [[nodiscard]] FetchContext open_full(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
@@ -109,7 +108,6 @@ class FetchSessionCache {
   size_t slots_;
   std::shared_ptr<SessionMemory> memory_;
   uint64_t next_random_;
-  uint64_t evictions_ = 0;
   std::unordered_map<int32_t, std::shared_ptr<FetchSession>> sessions_;
 };
 

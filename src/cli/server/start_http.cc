@@ -39,7 +39,7 @@ std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfi
   const metadata::MoldauConfig& extensions = config.node.extensions;
   auto http = std::make_shared<Http>();
   http->source = server::make_metrics_source(node);
-  http->console = console::make_console(node, config);
+  http->console = console::make_console(node);
   auto server = http::HttpServer::start(extensions.http_host, *extensions.http_port, *http->source,
                                         std::string(program_version), http->console.get(), host_names(config));
   if (!server) {

@@ -74,7 +74,7 @@ std::string bootstrap_for(const HttpRequest& request, const Access& access) {
 
 class Console final : public http::PageHandler {
  public:
-  Console(server::Node& node, const metadata::LoadedConfig& config) : node_(node), config_(config) {}
+  explicit Console(server::Node& node) : node_(node) {}
 
   ~Console() override {
     if (!thread_.joinable()) return;
@@ -227,7 +227,6 @@ class Console final : public http::PageHandler {
   }
 
   server::Node& node_;
-  metadata::LoadedConfig config_;
   std::unique_ptr<runtime::RealEnvironment> environment_;
   std::thread thread_;
   // Accessed only on the console thread:
@@ -241,8 +240,6 @@ class Console final : public http::PageHandler {
 
 }  // namespace
 
-std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config) {
-  return std::make_unique<Console>(node, config);
-}
+std::unique_ptr<http::PageHandler> make_console(server::Node& node) { return std::make_unique<Console>(node); }
 
 }  // namespace moldau::console

@@ -13,6 +13,6 @@
 namespace moldau::console {
 
 // `node` must outlive the console. The console thread starts on the first API request.
-[[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node, const metadata::LoadedConfig& config);
+[[nodiscard]] std::unique_ptr<http::PageHandler> make_console(server::Node& node);
 
 }  // namespace moldau::console

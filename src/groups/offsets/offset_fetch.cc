@@ -12,7 +12,6 @@ namespace moldau::groups {
 namespace {
 
 using protocol::OffsetFetchResponse;
-using RequestedGroup = protocol::OffsetFetchRequest::OffsetFetchRequestGroup;
 using OffsetFetchGroupResponse = OffsetFetchResponse::OffsetFetchResponseGroup;
 using OffsetFetchPartitionResponse = OffsetFetchResponse::OffsetFetchResponsePartitions;
 

@@ -136,12 +136,4 @@ std::vector<OffsetKey> OffsetStore::pending_keys(std::string_view group) const {
   return keys;
 }
 
-bool OffsetStore::has_latest(std::string_view group) const {
-  const TopicOffsets* topics = group_offsets(group);
-  if (topics == nullptr) return false;
-  return std::ranges::any_of(*topics, [](const auto& topic) {
-    return std::ranges::any_of(topic.second, [](const auto& partition) { return partition.second.latest.has_value(); });
-  });
-}
-
 }  // namespace moldau::groups

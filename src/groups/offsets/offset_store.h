@@ -73,7 +73,6 @@ class OffsetStore {
   [[nodiscard]] bool has_pending(std::string_view group, std::string_view topic, int32_t partition) const;
   [[nodiscard]] bool has_pending(std::string_view group) const;
   [[nodiscard]] std::vector<OffsetKey> pending_keys(std::string_view group) const;
-  [[nodiscard]] bool has_latest(std::string_view group) const;
   [[nodiscard]] const std::map<std::string, TopicOffsets, std::less<>>& all() const { return offsets_; }
   [[nodiscard]] const std::map<int64_t, std::map<OffsetKey, CommittedOffset>>& pending() const { return pending_; }
   [[nodiscard]] uint64_t size() const { return count_; }

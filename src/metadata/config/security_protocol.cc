@@ -6,10 +6,6 @@ namespace moldau::metadata {
 
 static constexpr std::array<std::string_view, 4> protocol_names{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
 
-std::string_view security_protocol_name(SecurityProtocol protocol) {
-  return protocol_names[static_cast<size_t>(protocol)];
-}
-
 std::optional<SecurityProtocol> find_security_protocol(std::string_view name) {
   for (size_t i = 0; i < protocol_names.size(); ++i)
     if (protocol_names[i] == name) return static_cast<SecurityProtocol>(i);

@@ -17,8 +17,7 @@ enum class SecurityProtocol : int16_t { plaintext = 0, ssl = 1, sasl_plaintext =
   return protocol == SecurityProtocol::sasl_plaintext || protocol == SecurityProtocol::sasl_ssl;
 }
 
-// Converts between a protocol and its uppercase name, such as "SASL_SSL".
-[[nodiscard]] std::string_view security_protocol_name(SecurityProtocol protocol);
+// Parses an uppercase name, such as "SASL_SSL".
 [[nodiscard]] std::optional<SecurityProtocol> find_security_protocol(std::string_view name);
 
 }  // namespace moldau::metadata

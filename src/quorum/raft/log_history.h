@@ -48,7 +48,6 @@ class LogHistory {
   [[nodiscard]] Offset end() const { return end_; }
   // The epoch of the last record; 0 if the log is empty.
   [[nodiscard]] LeaderEpoch last_epoch() const;
-  [[nodiscard]] int64_t last_timestamp_ms() const { return last_timestamp_ms_; }
   [[nodiscard]] const Quorum& quorum() const { return changes_.back().quorum; }
   // Whether the replica is in the voter set as of offset `committed` or in any later voter set. There may be several
   // later voter sets, because the high watermark is unknown after a restart.
@@ -56,7 +55,6 @@ class LogHistory {
   // The offset of the batch that last changed quorum().
   [[nodiscard]] Offset quorum_change_offset() const { return changes_.back().offset; }
 
-  [[nodiscard]] SnapshotId latest_snapshot() const { return latest_snapshot_; }
   // Starts the snapshot interval timer, unless it is already running.
   void start_clock(int64_t now_ms) {
     if (!snapshot_time_ms_) snapshot_time_ms_ = now_ms;

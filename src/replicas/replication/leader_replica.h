@@ -145,7 +145,6 @@ class LeaderReplica {
 
   // --- state ---
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
-  [[nodiscard]] int32_t partition_epoch() const { return partition_epoch_; }
   // The leader epoch start offset. Until the high watermark reaches this offset, it may be lower than the previous
   // leader's high watermark, so client ListOffsets requests for the latest offset fail with OFFSET_NOT_AVAILABLE
   // (KIP-207).

@@ -38,8 +38,6 @@ class AclIndex {
   // The ACL that caused a `denied` verdict; null for any other verdict. Scans all ACLs.
   [[nodiscard]] const metadata::Acl* denying_acl(const Caller& caller, const Action& action) const;
 
-  [[nodiscard]] size_t size() const { return acls_.size(); }
-
  private:
   // A principal's permissions from one host, as bit masks indexed by operation code.
   struct Rule {

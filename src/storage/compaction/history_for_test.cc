@@ -134,8 +134,6 @@ task<> History::end_transaction(Log& log, ProducerId id, bool is_commit, int64_t
       record.status = is_commit ? WrittenRecord::Status::committed : WrittenRecord::Status::aborted;
 }
 
-void History::truncate_to(Offset end) { written_.erase(written_.lower_bound(end), written_.end()); }
-
 // --- invariants ---
 
 History::State History::committed_state(Offset end) const {

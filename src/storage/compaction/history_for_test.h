@@ -45,14 +45,11 @@ class History {
   explicit History(uint64_t seed) : random_(seed) {}
 
   [[nodiscard]] const Written& written() const { return written_; }
-  [[nodiscard]] const std::map<ProducerId, WriterState>& writers() const { return writers_; }
   int64_t pick(int64_t bound) { return std::uniform_int_distribution<int64_t>(0, bound - 1)(random_); }
 
   // Appends a random batch or ends a transaction. Reports failures through gtest.
   runtime::task<> append_random(Log& log, int64_t now_ms);
   runtime::task<> end_transaction(Log& log, ProducerId id, bool is_commit, int64_t now_ms);
-  // Drops the records at and above `end`, which a crash has truncated.
-  void truncate_to(Offset end);
 
   // The last committed value of each key below `end`. A tombstone deletes the key.
   [[nodiscard]] State committed_state(Offset end) const;

@@ -171,20 +171,6 @@ task<log_result<>> Log::take_producer_snapshot() {
   co_return log_result<>{};
 }
 
-task<log_result<>> Log::assign_topic_id(Uuid topic_id) {
-  std::optional<Uuid>& current_id = state_.options.topic_id;
-  if (current_id && *current_id != topic_id)
-    co_return fail(Error(protocol::ErrorCode::inconsistent_topic_id,
-                         fmt::format("{} belongs to topic id {}, not {}", directory(), *current_id, topic_id)));
-  if (current_id) co_return log_result<>{};
-  const Locked held(*this, co_await mutex_.lock());
-  const std::string path = fmt::format("{}/{}", directory(), partition_metadata_file);
-  auto written = co_await runtime::write_file_atomically(files(), path, encode_partition_metadata(topic_id));
-  if (!written) co_return fail(handle_error(Error(written.error())));
-  current_id = topic_id;
-  co_return log_result<>{};
-}
-
 // --- shutdown ---
 
 task<log_result<>> Log::close() {

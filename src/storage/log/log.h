@@ -44,9 +44,6 @@ class Log {
   [[nodiscard]] const DirectoryHealthPtr& health() const { return state_.options.health; }
   [[nodiscard]] bool is_offline() const { return state_.options.health->is_offline(); }
   [[nodiscard]] std::optional<Uuid> topic_id() const { return state_.options.topic_id; }
-  // Sets and persists the topic id of a log that was opened without it. Fails with inconsistent_topic_id if the log has
-  // a different id.
-  runtime::task<log_result<>> assign_topic_id(Uuid topic_id);
 
   // --- offsets ---
   [[nodiscard]] Offset log_start_offset() const { return state_.log_start; }
@@ -54,7 +51,6 @@ class Log {
   [[nodiscard]] Offset high_watermark() const { return high_watermark_.offset; }
   // The limit for read_committed consumers: the lesser of the high watermark and the first unstable offset (KIP-98).
   [[nodiscard]] Offset last_stable_offset() const;
-  [[nodiscard]] std::optional<Offset> first_unstable_offset() const { return first_unstable_; }
   // Everything below this offset is on stable storage.
   [[nodiscard]] Offset recovery_point() const { return state_.durability.recovery_point(); }
   // All records below this offset are on stable storage, though indexes and producer snapshots may need rebuilding.
@@ -82,9 +78,6 @@ class Log {
   }
   // Call when this log replaces `current`, so that the transaction verification guards issued by `current` stay valid.
   void adopt_verifications(const Log& current) { state_.producers.adopt_verifications(current.producers()); }
-  [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const {
-    return state_.producers.has_ongoing_transaction(id, epoch);
-  }
 
   // --- read ---
   // Reads up to `max_bytes` from a single segment, starting with the batch that contains `from`. With `min_one_batch`,

@@ -112,12 +112,6 @@ bool ProducerState::has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) 
   return entry != nullptr && entry->transaction_first_offset != no_offset && entry->epoch == epoch;
 }
 
-std::optional<int64_t> ProducerState::oldest_transaction_timestamp_ms() const {
-  if (ongoing_.empty()) return std::nullopt;
-  const ProducerEntry* entry = find(ongoing_.begin()->second.producer_id);
-  return entry == nullptr ? std::nullopt : std::optional(entry->last_timestamp_ms);
-}
-
 uint64_t ProducerState::start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch,
                                            bool supports_epoch_bump, int64_t now_ms) {
   if (has_ongoing_transaction(id, epoch)) return 0;

@@ -46,8 +46,6 @@ class ProducerState {
   void on_high_watermark_updated(Offset to);
   void on_log_start_advanced(Offset to);
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const;
-  // Returns the last timestamp of the producer with the oldest open transaction, or null if there is none.
-  [[nodiscard]] std::optional<int64_t> oldest_transaction_timestamp_ms() const;
 
   // Starts transaction verification (KIP-890). Returns the verification guard to pass with the append, or 0 if a
   // transaction is already open. Without the guard, a marker could end the transaction between the verification and the
