@@ -58,7 +58,7 @@ class LatencyHistogram {
   // bound, although the last bucket also counts all longer durations.
   [[nodiscard]] static constexpr int bucket_of(uint64_t us) {
     if (us < sub_buckets) return static_cast<int>(us);
-    const int exponent = std::bit_width(us) - 1;  // at least 2
+    const int exponent = static_cast<int>(std::bit_width(us)) - 1;  // at least 2
     const int bucket = (exponent - 1) * sub_buckets + static_cast<int>((us >> (exponent - 2)) & 3);
     return bucket < bucket_count ? bucket : bucket_count - 1;
   }

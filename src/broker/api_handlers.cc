@@ -126,6 +126,7 @@ std::array<ApiHandler, table_size> make_table(ListenerRole role) {
     // ApiVersions advertises Produce from version 0, because old librdkafka releases detect features from that range
     // (KAFKA-18659). As in Kafka, only version 3 and later are served.
     if (entry.key == ApiKey::produce) versions.min = 3;
+    // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the name is a string literal
     table[static_cast<size_t>(entry.key)] = {entry.handle, versions, info.name.data()};
   }
   // A controller hosts no topic partitions; its Fetch API serves the metadata log.

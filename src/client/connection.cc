@@ -283,7 +283,7 @@ task<client_result<>> BrokerConnection::negotiate() {
       int16_t next = 0;
       for (const auto& api : response->api_keys) {
         if (api.api_key == static_cast<int16_t>(ApiKey::api_versions))
-          next = std::min<int16_t>(api.max_version, version - 1);
+          next = std::min(api.max_version, static_cast<int16_t>(version - 1));
       }
       version = std::max<int16_t>(next, 0);
       continue;

@@ -134,6 +134,7 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
     return host != nullptr && host->partition().leader_epoch() == epoch.value() ? host : nullptr;
   };
   groups::Partitions initialized;
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   const auto initialize_one = [&](share::StateKey key) -> task<void> {
     if (find_host() == nullptr) co_return;
     const share::InitializeState request{key, 0,
@@ -162,6 +163,7 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
 task<void> GroupCoordinators::erase(groups::DeleteShareState command) {
   ShareStateOperations& operations = operations_.of(runtime::Shard::current());
   const auto entry = operations.erasing.insert(command.group);
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_await for_each_share_partition(command.group, command.partitions, [this](share::StateKey key) -> task<void> {
     (void)co_await shares_.send(share::DeleteState{std::move(key)});
   });
@@ -172,6 +174,7 @@ task<void> GroupCoordinators::erase(groups::DeleteShareState command) {
 task<GroupResult> GroupCoordinators::add_share_topics(groups::Call call, groups::ShareGroupTopicsRequest request) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   const int32_t partition = coordinator_partition_of(*image, protocol::offsets_topic, request.group);
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_return co_await hosts_.on_owning_shard(*image, partition, [&]() -> task<GroupResult> {
     ShareStateOperations& operations = operations_.of(runtime::Shard::current());
     while (operations.erasing.contains(request.group)) co_await operations.erased.wait();
@@ -242,6 +245,7 @@ task<std::vector<GroupCoordinators::PartialResult>> GroupCoordinators::submit_fo
                      PartialResult{{}, fail(ErrorCode::not_coordinator)})
         .first->second.groups.push_back(group);
   }
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   const auto submit_part = [&](int32_t partition, PartialResult& part) -> task<void> {
     part.response = co_await hosts_.on_owning_shard(
         *image, partition, [&] { return hosts_.submit_local(partition, call, make_request(part.groups)); });

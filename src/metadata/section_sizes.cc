@@ -17,7 +17,8 @@ int64_t credential_bytes(const std::string& user, const auto& credential) {
 
 int64_t token_bytes(const auto& token) {
   int64_t bytes = entry_bytes(token.owner, token.requester, token.token_id);
-  for (const std::string& renewer : token.renewers) bytes += static_cast<int64_t>(2 * sizeof renewer + renewer.size());
+  for (const std::string& renewer : token.renewers)
+    bytes += static_cast<int64_t>(2 * sizeof(std::string) + renewer.size());
   return bytes;
 }
 

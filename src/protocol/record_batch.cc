@@ -92,7 +92,7 @@ void patch_leader_epoch(MutableByteView batch, LeaderEpoch epoch) {
 void patch_timestamp(MutableByteView batch, TimestampType type, int64_t max_timestamp_ms) {
   const RecordBatchHeader header = read_batch_header(batch);
   if (header.timestamp_type() == type && header.max_timestamp_ms == max_timestamp_ms) return;
-  int16_t attributes = header.attributes & known_attributes & ~log_append_time_bit;
+  auto attributes = static_cast<int16_t>(header.attributes & known_attributes & ~log_append_time_bit);
   if (type == TimestampType::log_append_time) attributes |= log_append_time_bit;
   store_be(batch.data() + attributes_offset, attributes);
   store_be(batch.data() + max_timestamp_offset, max_timestamp_ms);

@@ -84,6 +84,7 @@ task<ErrorCode> produce(const replicas::Replicas& replicas, coordinators::PeerCo
                         const Destination& target, Bytes batch) {
   if (target.leader == replicas.config.node_id.value()) {
     replicas::ReplicaShard& owner = replicas.shard_of(target.topic_id, target.partition);
+    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
     co_return co_await runtime::call_on(owner.shard, [&]() -> task<ErrorCode> {
       replicas::Partition* const partition = owner.find(target.topic_id, target.partition);
       if (partition == nullptr || !partition->is_leader()) co_return ErrorCode::not_leader_or_follower;

@@ -121,6 +121,7 @@ task<void> ShareReaders::release_connection(uint64_t connection, bool was_sent) 
 
 task<void> ShareReaders::wake_reader(share::StateKey key) {
   replicas::ReplicaShard& owner = replicas_.shard_of(key.topic_id, key.partition);
+  // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
   co_await runtime::call_on(owner.shard, [&]() -> task<void> {
     replicas::Partition* const partition = owner.find(key.topic_id, key.partition);
     if (is_stopped_ || partition == nullptr || !partition->is_leader()) co_return;

@@ -69,9 +69,9 @@ task<void> Voter::run() {
     update_candidacy();
     // A leader removed from the voter set resigns only once the removal is committed (Raft dissertation, section
     // 4.2.2).
-    if (is_leader() && !elections().is_voter() && quorum_.high_watermark() > quorum_.history().quorum_change_offset())
-      co_await transfer_leadership();
-    else if (is_leader() && is_slower_than_others())
+    const bool is_removed =
+        is_leader() && !elections().is_voter() && quorum_.high_watermark() > quorum_.history().quorum_change_offset();
+    if (is_removed || (is_leader() && is_slower_than_others()))
       co_await transfer_leadership();
     else if (is_leader())
       check_quorum();

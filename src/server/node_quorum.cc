@@ -446,6 +446,7 @@ task<Status> NodeQuorum::catch_up() {
   // A controller waits indefinitely, because the other controllers may start much later.
   const int64_t deadline_us = config_.node.is_controller ? INT64_MAX : registration_deadline_us();
   const bool is_caught_up = co_await wait_in_steps(
+      // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
       [this](int64_t until_us) -> task<bool> {
         update_problem();
         if (controller_ != nullptr && controller_->is_active()) co_return true;

@@ -59,7 +59,7 @@ std::optional<SegmentFileName> parse_file_name(std::string_view name) {
   if (name.size() <= offset_digits) return std::nullopt;
   SegmentFileName parsed;
   int64_t base = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + offset_digits, base);
+  const auto [end, error] = std::from_chars(name.begin(), name.begin() + offset_digits, base);
   if (error != std::errc{} || end != name.data() + offset_digits || base < 0) return std::nullopt;
   parsed.base_offset = Offset(base);
   std::string_view rest = name.substr(offset_digits);

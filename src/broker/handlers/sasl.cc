@@ -84,7 +84,7 @@ task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_
     response.auth_bytes = std::move(progress->challenge);
     response.session_lifetime_ms = progress->session_lifetime_ms;
   } else {
-    set_error(response, ErrorCode::sasl_authentication_failed, std::move(progress).error());
+    set_error(response, ErrorCode::sasl_authentication_failed, progress.error());
   }
   Reply reply = make_reply(context, response);
   reply.close_connection = !progress;

@@ -114,6 +114,7 @@ task<Reply> handle_add_partitions_to_txn(RequestContext& context, Gate<ApiKey::a
       co_return make_reply(context, response);
     }
     response.results_by_transaction.resize(request.transactions.size());
+    // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
     const auto add = [&](size_t i) -> task<void> {
       auto& result = response.results_by_transaction[i];
       result.transactional_id = request.transactions[i].transactional_id;

@@ -116,7 +116,7 @@ task<client_result<>> GroupMembership::sync(const JoinGroupResponse& joined) {
   request.member_id = joined.member_id;
   request.group_instance_id = options_.instance_id;
   request.protocol_type = protocol_type;
-  request.protocol_name = joined.protocol_name ? std::optional<std::string>(*joined.protocol_name) : assignor_name;
+  request.protocol_name = joined.protocol_name.value_or(std::string(assignor_name));
   if (joined.leader == joined.member_id && !joined.skip_assignment) {
     std::vector<Subscriber> subscribers;
     for (const auto& member : joined.members)

@@ -46,7 +46,7 @@ std::optional<Positions> parse_positions(std::string_view text) {
     int32_t partition = -1;
     int64_t offset = -1;
     if (colon == std::string_view::npos ||
-        std::from_chars(entry.data(), entry.data() + colon, partition).ptr != entry.data() + colon ||
+        std::from_chars(entry.begin(), entry.begin() + colon, partition).ptr != entry.data() + colon ||
         std::from_chars(entry.data() + colon + 1, entry.data() + entry.size(), offset).ptr !=
             entry.data() + entry.size() ||
         partition < 0 || offset < 0)

@@ -36,6 +36,7 @@ struct AssignedTasks {
 };
 
 // Returns the task id of an entry in a TaskSet or in a map keyed by task.
+// NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): a projection, applied only to container elements
 inline const TaskId& task_of(const TaskId& task) { return task; }
 template <class Value>
 const TaskId& task_of(const std::pair<const TaskId, Value>& entry) {

@@ -53,7 +53,6 @@ std::string_view type_description(ConfigType type) {
     case ConfigType::class_:
       return "a Java class name";
     case ConfigType::string_:
-      return "text";
     case ConfigType::password_:
       return "text";
   }

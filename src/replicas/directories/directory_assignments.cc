@@ -50,6 +50,7 @@ task<bool> DirectoryAssignments::send() {
   const auto lock = co_await send_mutex_.lock();
   const metadata::MetadataImagePtr image = replicas_.first_shard().image;
   const metadata::Broker* self = replicas_.self();
+  // NOLINTNEXTLINE(bugprone-standalone-empty): the check overlooks co_return
   if (self == nullptr) co_return pending_.empty();
   if (!image->metadata_version().has_directory_assignment()) {
     pending_.clear();

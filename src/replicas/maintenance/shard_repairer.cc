@@ -169,6 +169,7 @@ task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_p
     runtime::Scope scope;
     if (const auto source = co_await PeerReplica::connect(shard_, scope, broker)) {
       ErrorCode fetch_error = ErrorCode::none;
+      // NOLINTNEXTLINE(*-capturing-lambda-coroutines): the closure outlives the task
       const auto read = [&](Offset from) -> task<log_result<ReplicaRecords>> {
         auto records = co_await fetch(key, *source, from);
         if (!records) fetch_error = records.error().code;

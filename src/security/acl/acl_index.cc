@@ -92,7 +92,7 @@ void AclIndex::add_entries(std::span<const Row> rows) {
     const Row& first = rows[begin];
     while (end < rows.size() && rows[end].pattern() == first.pattern()) ++end;
     const Rules rules = Rules(rules_).subspan(begin, end - begin);
-    TypeIndex& type_index = types_[static_cast<size_t>(first.type)];
+    TypeIndex& type_index = types_[static_cast<uint8_t>(first.type)];
     if (type_index.entries.empty() || type_index.entries.back().name != first.name) {
       // All prefixes of this name sort before it and are on the previous entry's parent chain.
       int32_t parent = static_cast<int32_t>(type_index.entries.size()) - 1;

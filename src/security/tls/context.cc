@@ -29,6 +29,7 @@ static std::optional<int64_t> earliest_expiry_s(SSL_CTX& context) {
   if (leaf == nullptr) return std::nullopt;
   int64_t first_s = expiry_s(*leaf);
   STACK_OF(X509)* issuers = nullptr;
+  // NOLINTNEXTLINE(bugprone-multi-level-implicit-pointer-conversion): inside OpenSSL's macro
   SSL_CTX_get0_chain_certs(&context, &issuers);
   for (int i = 0; i < sk_X509_num(issuers); ++i) first_s = std::min(first_s, expiry_s(*sk_X509_value(issuers, i)));
   return first_s;

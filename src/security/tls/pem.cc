@@ -56,7 +56,7 @@ std::string rewrap(const Block& block) {
 int password_callback(char* into, int size, int /*for_writing*/, void* password) {
   const auto& secret = *static_cast<const std::string_view*>(password);
   const size_t length = std::min(secret.size(), static_cast<size_t>(size));
-  std::copy_n(secret.data(), length, into);
+  std::copy_n(secret.begin(), length, into);
   return static_cast<int>(length);
 }
 
